@@ -184,7 +184,11 @@ func (f *Feed) Next(ctx context.Context) (replica.Push, error) {
 		f.mu.Lock()
 		if len(f.ready) > 0 {
 			p := f.ready[0]
-			f.ready = f.ready[1:]
+			if f.ready[0] = (replica.Push{}); len(f.ready) == 1 {
+				f.ready = f.ready[:0] // a reader that keeps up uses one place again and again
+			} else {
+				f.ready = f.ready[1:]
+			}
 			f.mu.Unlock()
 			return p, nil
 		}
@@ -406,7 +410,9 @@ func (f *Feed) push(p replica.Push) {
 		f.client.saw(p.Pos)
 		f.pos.Index = max(f.pos.Index, p.Pos.Index)
 		f.anchorAt(p.Pos, p.Check)
-		f.client.record(Observation{Kind: Pushed, Feed: f.id, N: p.Event.N, Push: &p})
+		if f.client.cfg.Record != nil { // only then is the push copied to the heap
+			f.client.record(Observation{Kind: Pushed, Feed: f.id, N: p.Event.N, Push: new(p)})
+		}
 		f.pass(p)
 	}
 }
