@@ -8,10 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -91,7 +89,7 @@ func (c *creation) run(ctx context.Context, io stdio) error {
 	if err != nil {
 		return refuse(c.data, err)
 	}
-	signal.Ignore(syscall.SIGPIPE) // it would end the process, and leave a copy of all data behind
+	outliveBrokenPipes() // an end here would leave a copy of all data behind
 	if bucket.IsURL(c.file) {
 		return c.toBucket(ctx, io, home)
 	}

@@ -10,9 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -77,7 +75,7 @@ func (e *export) run(ctx context.Context, io stdio) error {
 	if _, err := readSettings(ctx, e.data); err != nil { // it fails at once where a snapshot would wait: no server, or no majority
 		return err
 	}
-	signal.Ignore(syscall.SIGPIPE) // it would end the process, and leave a copy of all data behind
+	outliveBrokenPipes() // an end here would leave a copy of all data behind
 	err = inScratch(ctx, "choose another place for the export", []string{beside}, func(own string) error {
 		draft := filepath.Join(own, "export.zip")
 		err := inScratch(ctx, elsewhere, []string{cmp.Or(e.scratch, own)}, func(scratch string) error { return e.write(ctx, draft, scratch) })

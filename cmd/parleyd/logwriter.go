@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os"
-	"os/signal"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -35,7 +32,7 @@ const (
 )
 
 func newLogWriter(w io.Writer, missing func(lines int) []byte) *logWriter {
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // it would end the process when the reader has gone
+	outliveBrokenPipes()
 	l := &logWriter{w: w, missing: missing, queue: make(chan logLine, logLines), done: make(chan struct{})}
 	go l.run() // ends after close, or with the process if nobody reads
 	return l

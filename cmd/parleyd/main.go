@@ -156,3 +156,7 @@ func newVersion(io stdio) *cobra.Command {
 		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.out, "parleyd", realnet.BuildVersion()) },
 	}
 }
+
+// outliveBrokenPipes keeps the process running when the reader of its output has gone: the write fails instead. signal.Ignore would
+// do that too, but a SIGPIPE from any socket ends the process if it arrives during that call.
+func outliveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
