@@ -42,7 +42,10 @@ type Unsend struct {
 }
 
 func (c Unsend) info() Info {
-	return Info{Kind: 17, Name: "unsend", Level: Rooms, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true}
+	return Info{
+		Kind: 17, Name: "unsend", Level: Rooms, From: FromAccounts, Rate: Writing,
+		In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true, WhenDiskIsShort: true,
+	}
 }
 
 func (c Unsend) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }

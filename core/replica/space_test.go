@@ -34,6 +34,16 @@ func TestShortOfSpace(t *testing.T) {
 	a.want(a.do(ada, chat.Send{To: "ada", Body: "two"}), session.Applied, "")
 }
 
+// A password that was sent by mistake can be taken back while space is short. An edit needs room, and waits.
+func TestUnsendWhileShortOfSpace(t *testing.T) {
+	a, people := inTeam(t, "ada")
+	ada, own := people[0], chat.Where{Name: "ada"}
+	a.want(a.do(ada, chat.Send{To: "ada", Body: "secret"}), session.Applied, "")
+	a.step(replica.Disk{Free: 63 << 20})
+	a.want(a.do(ada, chat.Edit{In: own, Seq: 1, Body: "other"}), session.NotApplied, "E_NO_SPACE")
+	a.want(a.do(ada, chat.Unsend{In: own, Seq: 1}), session.Applied, "")
+}
+
 // A full disk takes nothing at all until there is plenty again: at the limit it would come and go.
 func TestFullDisk(t *testing.T) {
 	a := start(t, nil)
