@@ -91,6 +91,7 @@ func TestReadyNeedsAMajority(t *testing.T) {
 	o.Tuning.HoldCalls = 20 * time.Millisecond
 	c := start(t, behindProxy, o)
 	v := visit(t, c, c.Leader())
+	cookie, _, _ := strings.Cut(visit(t, c, c.Leader()).signUp("ada").header.Get("Cookie"), "=")
 	says := func(status int, ready string) {
 		c.Until(ready, func() bool {
 			answer, _ := v.with("Host", "10.0.0.1:8056").request("GET", readyPath, "")
@@ -101,6 +102,9 @@ func TestReadyNeedsAMajority(t *testing.T) {
 	says(http.StatusOK, `"ready":true`)
 	c.Abort(1 - c.Leader())
 	says(http.StatusServiceUnavailable, `"ready":false`)
+
+	// The server cannot know whether a cookie is good, so it does not say that it is bad.
+	v.with("Cookie", cookie+"="+strings.Repeat("ab", len(device{}))).want(http.StatusServiceUnavailable, "POST", "/api/tickets", "")
 }
 
 // Traefik says wss for a WebSocket, and some proxies append to the header.

@@ -113,7 +113,11 @@ type ticket struct {
 // issueTickets seals the request's device for each server. The page names the device that it means, as for a socket.
 func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
-	if who.GetCode() != "" || !meansDevice(r, d) {
+	if who.GetCode() != "" {
+		writeJSON(w, statusOf(who), replyJSON(who))
+		return
+	}
+	if !meansDevice(r, d) {
 		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
 		return
 	}
