@@ -59,8 +59,12 @@ func (f *founder) found(cmd *cobra.Command, io stdio, how founding) error {
 	}
 	fmt.Fprintf(io.err, "made %s for %s of cluster %s\n", dir, f.name, birth.Name)
 	if f.token == "" {
-		sameData := either(f.data == "", "", " --data DIR")
-		fmt.Fprintf(io.err, "on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n", how.command, sameData)
+		if len(birth.Members) == 1 { // scripts may still read the token
+			fmt.Fprintln(io.err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
+		} else {
+			sameData := either(f.data == "", "", " --data DIR")
+			fmt.Fprintf(io.err, "on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n", how.command, sameData)
+		}
 		fmt.Fprintln(io.out, birth.Token())
 		if err := tellFirstInvite(io, dir, &birth); err != nil {
 			return err

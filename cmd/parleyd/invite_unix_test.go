@@ -21,8 +21,12 @@ func TestInitPrintsAnInvite(t *testing.T) {
 	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{t.TempDir()}, running: make([]*server, 1)}
 	t.Cleanup(s.close)
 	_, _, told := outcome(t, "init", "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0], "--registration", "invite", "--auth", "open")
-	if !strings.Contains(told, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
-		t.Errorf("init recommends a secret on a command line:\n%s", told)
+	_, _, toldOfTwo := outcome(t, "init", "--name", "n1", "--data", t.TempDir(), "--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2")
+	if !strings.Contains(toldOfTwo, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
+		t.Errorf("init recommends a secret on a command line:\n%s%s", told, toldOfTwo)
+	}
+	if !strings.Contains(told, "no other founders") {
+		t.Errorf("init asks a lone founder to pass the token on:\n%s", told)
 	}
 	s.startAll()
 	s.leader()
