@@ -114,8 +114,10 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.openConversation("bob")
 	bob.say("#dev-ops", "more")
 	ada.sees("#rooms a", "#dev-ops, 2 unread")
+	ada.until("all('.presence.online').length > 0")
 	c.stop()
 	ada.isOnline(false)
+	ada.until("all('.presence.online').length === 0") // the page no longer knows who is
 	ada.openSwitcher()
 	ada.keys("ops\r")
 	ada.sees("#title", "#dev-ops")

@@ -250,8 +250,9 @@ export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loa
 
 on('online', () => {
   if (knowsLevel7()) reading ??= readDirectory().catch(() => { reading = null; });
-  bound().forEach(draw);
+  changed();
   refresh();
 });
+on('offline', () => setTimeout(changed, 1000)); // a failover is over by then
 setInterval(refresh, REFRESH_MS);
 document.addEventListener('visibilitychange', refresh);
