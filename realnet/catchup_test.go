@@ -64,19 +64,17 @@ func TestMemoryDoesNotGrowWithHistory(t *testing.T) {
 	tuning.KeepLog, tuning.Share = 1<<20, 100
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, Tuning: tuning})
 	ada, bob := signedUp(t, c, "ada", 1), signedUp(t, c, "bob", 2)
-	var heap [2]uint64
-	for i := range heap {
-		floodOf(t, ada, bob, 3000, 4000)
-		c.Level() // nothing waits for the disk
+	heap := func() uint64 {
 		runtime.GC()
+		runtime.GC() // pools of buffers outlive one collection
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
-		heap[i] = m.HeapAlloc
+		return m.HeapAlloc
 	}
-	t.Logf("after 3000 messages of 4 kB: %d kB, after 6000: %d kB", heap[0]>>10, heap[1]>>10)
-	if heap[1] > heap[0]+5<<20 {
-		t.Errorf("3000 messages, 12 MB, took %d kB of memory", (heap[1]-heap[0])>>10)
-	}
+	floodOf(t, ada, bob, 1000, 4000)
+	before := heap()
+	floodOf(t, ada, bob, 6000, 4000) // so much that the 16 MB which heap.Pace may give up cannot hide it
+	c.Until("24 MB of messages to take less than 5 MB of memory", func() bool { return heap() < before+5<<20 })
 }
 
 func signedUp(t *testing.T, c *realnettest.Cluster, name string, n byte) *client.Client {
