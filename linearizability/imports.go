@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -129,16 +130,16 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 	return ""
 }
 
-// replaceGeneral moves the members of an empty #general to an imported one.
+// replaceGeneral moves the members of an empty #general to an imported one, and its retention if that has none.
 func (sp *spec) replaceGeneral(s *state, old room, r *room) {
 	for _, m := range old.members {
 		if _, listed := r.member(m.account); !listed {
-			m.joined, m.mark = r.last.count(), r.last.count()
+			m.joined, m.mark, m.owner = r.last.count(), r.last.count(), false
 			r.put(m)
 		}
 		old.remove(m.account)
 	}
-	r.retention, old.archived, old.deleted = old.retention, true, true
+	r.retention, old.archived, old.deleted = cmp.Or(r.retention, old.retention), true, true
 	s.setRoom(old)
 }
 

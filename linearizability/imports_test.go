@@ -52,6 +52,10 @@ func TestImportAnswers(t *testing.T) {
 		{system + "d2 room messages room=22 after=2 limit=9", "= room=22 3:0:n 4:12:n 5:21:* last=5", "= room=22 3:11:n 4:12:n 5:21:* last=5"},
 		{system + "d2 room edit 22#4 body=x", "! E_NOT_ALLOWED", "= 22#4"},
 		{general + "d1 room send #general body=x", "= 22#3", "= 2#1"},
+		{"operator admin import-begin - to=#general = room=13 @13; operator admin import-finish - room=13 to=#general names=@12 = @14;" + general +
+			"d2 room members #general", "= room=22 names=ann,Bob,cat", "= room=22 names=ann,@Bob,cat"},
+		{oldHidden + "operator admin room-retention - room=22 seconds=9 = @25; operator admin import-finish - room=22 to=#general = @26;" + read,
+			"= room=22 first=3 last=2", "= room=22 first=4 last=3"},
 		{group + "d1 room send to=bob,cat body=x", "= 22#3", "= 99#1"},
 
 		{pairHidden + "d2 history 12,20 0 9", "= last 0", "= 1:20:i1 2:12:i2* last 2"},
@@ -73,6 +77,8 @@ func TestImportsInFeeds(t *testing.T) {
 	)
 	judgeFeeds(t, [][2]string{
 		{inRoom + "push 1 1 @27 room-message 22#3 20:x; phase drained", ""},
+		{oldHidden + "operator admin room-retention - room=2 seconds=9 = @25; operator admin import-finish - room=22 to=#general = @26;" +
+			"d1 room send #general body=x = 22#3 @27; push 1 1 @27 room-erased 22#3", ""},
 		{inRoom + "phase drained", RuleFeedComplete},
 		{inRoom + "push 1 1 @23 room-message 22#1 20:i1", "imported"},
 		{inRoom + "d3 room send #old body=y = 22#4 @28; push 1 1 @28 room-message 22#4 20:y", RuleFeedGap},

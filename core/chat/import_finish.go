@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -77,7 +78,7 @@ func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Resu
 		return refusal
 	}
 	if replaces {
-		s.putRetention(r, old.retention)
+		s.putRetention(r, cmp.Or(r.retention, old.retention))
 		for len(old.members) > 0 {
 			s.leave(at, old.members[0], out)
 		}

@@ -43,6 +43,7 @@ type ImportedConversation struct {
 	Done     bool
 	Messages uint64 // that were imported
 	Mark     string // of the last of them
+	Public   bool   // it was begun as a public room, and cannot become a private one
 }
 
 // ImportSite describes the cluster.
@@ -57,7 +58,8 @@ func (s *State) ImportSite() ImportSite {
 		site.Accounts = append(site.Accounts, ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a)})
 	}
 	for _, c := range s.imports.conversations {
-		site.Conversations = append(site.Conversations, ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark})
+		r := s.roomByID(c.id) // nil if it has become a direct conversation
+		site.Conversations = append(site.Conversations, ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
 	}
 	for _, r := range s.rooms.live {
 		if r.isGroup() {

@@ -126,7 +126,7 @@ func TestImportCanBeRepeated(t *testing.T) {
 	}
 	w.operated(ImportMessage{Conversation: id, Seq: 2, Body: "late"}, NotAllowed)
 	equal(t, "messages", w.exportedText(id), `dan at 0: "hi"`)
-	equal(t, "site", w.s.ImportSite().Conversations[0], ImportedConversation{"C1", id, "#ops", true, 1, "1.5"})
+	equal(t, "site", w.s.ImportSite().Conversations[0], ImportedConversation{"C1", id, "#ops", true, 1, "1.5", true})
 
 	w.operated(DeleteRoom{id, "#ops"}, OK)
 	w.operated(msg, NoSuchRoom)
@@ -164,6 +164,18 @@ func TestImportGivesWayToWhatIsThere(t *testing.T) {
 	}
 	equal(t, "members of #general", w.summary("cy", Where{Name: General}).Members, 3)
 	stands(t, w.store.all())
+}
+
+// An imported #general takes over the retention of the empty one, unless it was given its own.
+func TestImportedGeneralKeepsItsRetention(t *testing.T) {
+	for own, want := range map[int64]int64{0: daySec, KeepForever: 0, 2 * daySec: 2 * daySec} {
+		w := withFiles(t)
+		w.operated(SetRetention{Room: w.summary("ada", Where{Name: General}).ID, Seconds: daySec}, OK)
+		id := w.importing(BeginImport{Source: "C1", Name: General})
+		w.operated(SetRetention{Room: id, Seconds: own}, OK)
+		w.operated(FinishImport{Conversation: id, Name: General}, OK)
+		equal(t, "the retention", w.summary("ada", Where{ID: id}).RetentionSec, want)
+	}
 }
 
 // An imported room counts against nobody, also if it has no message.

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -208,7 +209,7 @@ func (tw *teamTwin) finishRoom(c *teamConv, f FinishImport, people []*teamPerson
 			people = append(people, p)
 		}
 		old.archive()
-		c.retention, old.retention, old.deleted, old.members = old.retention, 0, true, nil
+		c.retention, old.retention, old.deleted, old.members = cmp.Or(c.retention, old.retention), 0, true, nil
 		tw.eraseThrough(old, 0)
 	}
 	c.show(f.Name, archived, people)

@@ -222,12 +222,14 @@ func TestPublicChannelChoosesFirst(t *testing.T) {
 	wantAll(t, c.shown(), "#ops [ada]\n", "#Ops-slack [ada], private")
 }
 
-// Other messages under the same ids are refused, whether the earlier import was finished or not.
+// Other messages under the same ids are refused, whether the earlier import was finished or not. So is a private channel that was begun as a public room.
 func TestOtherExportIsNoticed(t *testing.T) {
+	madePrivate := channel("ops", 2, 4, 6)
+	madePrivate["groups.json"], madePrivate["channels.json"] = madePrivate["channels.json"], "[]"
 	for _, c := range []struct {
 		steps int
 		other export
-	}{{-1, channel("ops", 3, 5)}, {-1, channel("ops", 2, 3, 4, 6)}, {5, channel("ops", 1, 4, 6)}, {5, channel("ops", 2, 3, 4, 6)}} {
+	}{{-1, channel("ops", 3, 5)}, {-1, channel("ops", 2, 3, 4, 6)}, {5, channel("ops", 1, 4, 6)}, {5, channel("ops", 2, 3, 4, 6)}, {5, madePrivate}} {
 		to := newCluster(t)
 		to.stepsLeft = c.steps
 		_, _ = to.try(channel("ops", 2, 4, 6), Options{})

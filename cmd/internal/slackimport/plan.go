@@ -172,6 +172,9 @@ func (p *plan) addTargets(c *conversation, earlier map[string]chat.ImportedConve
 		if !t.continues(first, last, to-from) {
 			return t.differs()
 		}
+		if t.earlier.Public && !t.earlier.Done && t.kind != public {
+			return t.conflict("an earlier import has begun %s as a public room, but it is private in this export")
+		}
 		p.targets = append(p.targets, t)
 	}
 	return nil
@@ -188,6 +191,11 @@ func (t *target) continues(first, last int64, records int) bool {
 }
 
 func (t *target) differs() error {
+	return t.conflict("an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body")
+}
+
+// conflict refuses to go on with what an earlier import has left. The format gets the conversation's title.
+func (t *target) conflict(format string) error {
 	hint := "give the export that was imported before, or use a new cluster"
 	if name, isRoom := strings.CutPrefix(t.earlier.Name, "#"); isRoom {
 		if !t.earlier.Done || t.archived {
@@ -195,7 +203,7 @@ func (t *target) differs() error {
 		}
 		hint = fmt.Sprintf("give the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name)
 	}
-	return refusal(hint, "an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body", t.from.title())
+	return refusal(hint, format, t.from.title())
 }
 
 // title names a conversation as the export does.

@@ -285,7 +285,7 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 	}
 	if replaces {
 		m.observer.Met(coverage.GeneralReplaced)
-		v.retention.set(m.at.Index, old.retention.now())
+		v.retention.set(m.at.Index, cmp.Or(v.retention.now(), old.retention.now()))
 		for _, member := range old.Members {
 			m.endMembership(member)
 		}
@@ -370,6 +370,7 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 	}
 	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Source != "" && v.exists(pos) && !v.Deleted(pos) }) {
 		c := chat.ImportedConversation{Source: v.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos), Messages: v.imported(pos)}
+		c.Public = !v.IsDirect() && !v.Private
 		if c.Messages > 0 {
 			c.Mark = v.marks[c.Messages-1]
 		}
