@@ -65,6 +65,7 @@ type fileCopy struct {
 type fileJob struct {
 	FileJob
 	urgent  bool       // somebody waits for it
+	doubted bool       // CheckFile: a reader has found the copy damaged since the job began
 	sources int        // PullFile: how many places there were to try
 	since   uint64     // of the bucket in force when it began, and …
 	applied raft.Index // … what was applied then
@@ -155,14 +156,21 @@ func (m *Machine) hearOfFiles(in Input) {
 		}
 		fs.scanned, fs.indexed, fs.lookAt = true, false, 0
 	case FileDamaged:
-		if !slices.Contains(fs.suspects, in.Key) {
-			fs.suspects = append(fs.suspects, in.Key)
+		fs.suspect(in.Key)
+		for i := range fs.jobs {
+			fs.jobs[i].doubted = fs.jobs[i].doubted || fs.jobs[i].Key == in.Key
 		}
 		if c := fs.copyOf(in.Key); c != nil && !c.damaged {
 			c.damaged = true
 			m.copyChanged(in.Key)
 		}
-		fs.lookAt = 0
+	}
+}
+
+// suspect has a copy checked soon.
+func (fs *files) suspect(key chat.FileKey) {
+	if fs.lookAt = 0; !slices.Contains(fs.suspects, key) {
+		fs.suspects = append(fs.suspects, key)
 	}
 }
 
@@ -171,7 +179,7 @@ func (m *Machine) foundMore(list []FoundFile) {
 	for _, f := range list {
 		if c := fs.copyOf(f.Key); !f.Damaged && (c == nil || c.damaged || c.size != f.Size) {
 			fs.putCopy(fileCopy{f.Key, f.Size, true})
-			fs.suspects, fs.lookAt = append(fs.suspects, f.Key), 0
+			fs.suspect(f.Key)
 			m.copyChanged(f.Key)
 		}
 	}
@@ -384,7 +392,9 @@ func (m *Machine) copyChecked(j *fileJob, failure FileFailure) {
 		fs.unreadable, fs.recheckAt = append(fs.unreadable, j.Key), m.now+recheckAfter
 	}
 	switch {
-	case c == nil, slices.Contains(fs.suspects, j.Key) && c.damaged: // news has overtaken this job, and another check follows
+	case c == nil:
+		return
+	case c.damaged && (j.doubted || failure != 0 && slices.Contains(fs.suspects, j.Key)): // news has overtaken this job, and another check follows
 		return
 	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
 		return

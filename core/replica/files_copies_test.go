@@ -49,6 +49,24 @@ func TestCopyIsFoundDuringAJob(t *testing.T) {
 	want(t, "lacking", a.m.Status().Files.Lacking.Files, 0)
 }
 
+// A file is not declared lost while a copy waits for its check, which may find it good.
+func TestSuspectCopiesAreCheckedFirst(t *testing.T) {
+	c := newSharers(t)
+	first, second := c.upload(0, "a"), c.upload(0, "b")
+	c.files.fails = pullsFailAt(0, 1, 2)
+	for _, at := range []int{1, 2} {
+		c.damage(at, first)
+		c.damage(at, second)
+	}
+	c.pass(time.Second)
+	last := c.machines[0].Status().Raft.Last.Index
+	var out replica.Output
+	for _, f := range []*chat.File{first, second} {
+		c.machines[0].Step(c.now, replica.FileDamaged{Key: f.Key()}, &out)
+	}
+	want(t, "new entries", c.machines[0].Status().Raft.Last.Index-last, 0)
+}
+
 // A file that has moved out of a bucket rests on the disks alone. So the leader declares it lost when all copies are gone.
 func TestFileForgetsTheBucketThatItHasLeft(t *testing.T) {
 	c := newSharers(t)

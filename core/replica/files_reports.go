@@ -253,7 +253,8 @@ func (m *Machine) heldByNobody() (ids idSet) {
 	for _, id := range fs.lacking[:min(len(fs.lacking), maxReported)] {
 		f := m.chat.File(id)
 		mayHold := func(id raft.ID) bool { return m.holding(id, f) != lacksIt }
-		if f.Bucket == 0 && !fs.busy(f.Key()) && !slices.ContainsFunc(m.raft.Members().IDs(), mayHold) {
+		checking := fs.busy(f.Key()) || slices.Contains(fs.suspects, f.Key())
+		if f.Bucket == 0 && !checking && !slices.ContainsFunc(m.raft.Members().IDs(), mayHold) {
 			ids = append(ids, id)
 		}
 	}
