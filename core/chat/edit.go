@@ -111,7 +111,11 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 	edit := numberRow(editTable, uint64(msg.Conversation), msg.Seq, at.Index, msg.Index)
 	edit.Values[4].Str = msg.Body
-	return append(effects, row.Effect{Op: row.Put, Row: edit}, row.Effect{Op: row.Put, Row: editedRow(edit)})
+	edited := editedRow(edit)
+	if msg.RemovedBy != "" {
+		edited.Values[2].Int *= -1
+	}
+	return append(effects, row.Effect{Op: row.Put, Row: edit}, row.Effect{Op: row.Put, Row: edited})
 }
 
 // unsend erases the first text of a message, and what is attached to it. Its thread stays.
@@ -275,6 +279,7 @@ var (
 		Columns: append(numberColumns("conversation", "seq", "index", "message"), row.Column{Name: "body", Kind: row.Text}),
 	}
 	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that one is lost.
+	// For the same reason the index is negative if the message must have a row in removalTable.
 	editedTable = &row.Table{Name: "edited", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "index", "message")}
 	// editLogTable lets the search index find what has changed since a position.
 	editLogTable = &row.Table{
@@ -339,9 +344,9 @@ func EditedRange(edits row.Range) row.Range {
 	return edits
 }
 
-// RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails if a revision is missing.
+// RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails if a row is missing.
 func RevisionsOf(rows []row.Row) ([]Revision, error) {
-	var list, wanted []Revision
+	var list, wanted, removed []Revision
 	removedBy := map[uint64]UID{}
 	for _, r := range rows {
 		switch rev, err := RevisionOf(r); {
@@ -350,7 +355,9 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 		case err != nil:
 			return nil, err
 		case r.Table == editedTable:
-			wanted = append(wanted, rev)
+			if wanted = append(wanted, rev); r.Values[2].Int < 0 {
+				removed = append(removed, rev)
+			}
 		default:
 			list = append(list, rev)
 		}
@@ -362,6 +369,11 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	for _, rev := range wanted {
 		if _, found := slices.BinarySearchFunc(list, rev, compareRevisions); !found {
 			return nil, fmt.Errorf("the edit of message %d of conversation %d is missing", rev.Seq, rev.Conversation)
+		}
+	}
+	for _, rev := range removed {
+		if removedBy[rev.Message] == 0 {
+			return nil, fmt.Errorf("the removal of message %d of conversation %d is missing", rev.Seq, rev.Conversation)
 		}
 	}
 	return list, nil
@@ -395,7 +407,7 @@ func RevisionOf(r row.Row) (Revision, error) {
 		return Revision{Index: n(0), Message: n(1), Conversation: ConversationID(n(2)), Seq: n(3)}, nil
 	}
 	if r.Table == editedTable && fits(r, editedTable) == nil {
-		return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: n(2), Message: n(3)}, nil
+		return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: uint64(max(r.Values[2].Int, -r.Values[2].Int)), Message: n(3)}, nil
 	}
 	if err := fits(r, editTable); err != nil {
 		return Revision{}, err

@@ -16,6 +16,20 @@ func TestBlankingARemovedMessage(t *testing.T) {
 	equal(t, "edits and removals", [2]int{len(w.store.rows(editedTable)), len(w.store.rows(removalTable))}, [2]int{})
 }
 
+// Without the row that says who has removed it, a message would seem to be taken back by its author.
+func TestLostRemovalIsNoticed(t *testing.T) {
+	w := withFiles(t)
+	w.operated(SetRole{Name: "ada", Admin: true}, OK)
+	w.send("bob", General, "rude")
+	w.must(dev("ada"), RemoveMessage{In: Where{Name: General}, Seq: w.out.Message.Seq})
+	rows := append(w.store.rows(editTable), w.store.rows(editedTable)...)
+	if _, err := RevisionsOf(rows); err == nil {
+		t.Error("a removal without its row is read as an edit")
+	}
+	revisions, err := RevisionsOf(append(rows, w.store.rows(removalTable)...))
+	equal(t, "with the row", [2]any{revisions[0].RemovedBy, err}, [2]any{w.uid("ada"), nil})
+}
+
 // An edit that was proposed before the upgrade was applied leaves the first text in its row. So a walk has to follow it.
 func TestEditBehindTheUpgradeBeginsAWalk(t *testing.T) {
 	for _, cmd := range []Command{Edit{In: Where{Name: "bob"}, Seq: 1, Body: "second"}, Unsend{In: Where{Name: "bob"}, Seq: 1}} {

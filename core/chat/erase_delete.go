@@ -201,11 +201,14 @@ func (d *doomed) addOthers(r row.Row) error {
 	key, first := keyOf(r), d.messages[0].Seq
 	switch r.Table {
 	case editedTable:
-		message := uint64(r.Values[3].Int)
-		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
-			d.add(message, t, key)
+		rev, err := RevisionOf(r)
+		if err != nil {
+			return err
 		}
-		d.add(message, editLogTable, rowKey{uint64(r.Values[2].Int)}) // an edit below level Teams has no reference
+		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
+			d.add(rev.Message, t, key)
+		}
+		d.add(rev.Message, editLogTable, rowKey{rev.Index}) // an edit below level Teams has no reference
 	case activityTable:
 		a, err := activityOf(r)
 		if err != nil {

@@ -27,8 +27,9 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 			ranges = append(ranges, next)
 		}
 	}
+	f.withRemovals = m.chat.Level() >= chat.Teams
 	for i := range len(ranges) {
-		if ranges = append(ranges, chat.EditedRange(ranges[i])); m.chat.Level() >= chat.Teams {
+		if ranges = append(ranges, chat.EditedRange(ranges[i])); f.withRemovals {
 			ranges = append(ranges, chat.RemovalRange(ranges[i]))
 		}
 	}
@@ -43,6 +44,12 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 }
 
 func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
+	if !f.withRemovals && m.chat.Level() >= chat.Teams { // it has risen meanwhile, so a removal may be among these rows
+		if !m.fetchEdits(f, out) {
+			m.found(f, f.got, out)
+		}
+		return
+	}
 	var err error
 	if f.activities, rows, err = chat.ActivitiesOf(rows); err != nil {
 		m.stop("read activities: %v; verify the store", err)

@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/row"
 	"parley/core/session"
 )
 
@@ -69,4 +70,18 @@ func TestLeaderCountsOwnMessagesForAMark(t *testing.T) {
 			t.Errorf("after %+v: %+v, want %d unread", test.mark, got, test.unread)
 		}
 	}
+}
+
+// The store may answer from a snapshot before it says that it has installed it. Messages that are erased there are no sign of damage.
+func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
+	a := start(t, nil)
+	ada := newest(a)
+	a.apply(ada, chat.Send{To: "bob", Body: "soon erased"})
+	a.settle()
+	var held []replica.Fetch
+	a.held, a.replies = &held, nil
+	a.step(replica.Calls{List: []replica.Call{{Conn: 1, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}}}})
+	rows := replica.Rows{Index: a.m.Status().Applied + 10, Sets: make([][]row.Row, len(held[0].Ranges))}
+	a.step(replica.Fetched{ID: held[0].ID, Rows: rows})
+	want(t, "replies", len(a.replies), 0)
 }

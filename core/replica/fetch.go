@@ -42,6 +42,7 @@ type fetch struct {
 	// A third step gets their edits and activities, if there can be any.
 	editing        bool
 	edits          edits
+	withRemovals   bool                  // they were asked for, which takes level Teams
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
 
@@ -141,6 +142,9 @@ func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 }
 
 func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
+	if in.Rows.Index > m.applied { // from a snapshot that the store has installed. It says so next, and all reads begin anew
+		return
+	}
 	if in.ID == m.notifier.texts.fetch {
 		m.textsFetched(in)
 		return

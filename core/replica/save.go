@@ -292,6 +292,7 @@ func (m *Machine) installed(now time.Duration, snap *Snapshot, saved Saved, out 
 	m.log, s.compacted, m.purging = logSize{compact: index}, index, purging{out: m.purging.out}
 	m.feeds.closeAll(m, Resume, out)
 	m.fetches.restart(m, out)
+	m.notifier.texts = messageTexts{}
 	m.door.installed(m, snap.Mark.Term, out)
 	m.installedSnapshot(snap, out)
 	out.Notes = append(out.Notes, Note{Kind: SnapshotInstalled, Index: index})

@@ -2,6 +2,7 @@ package world
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -61,6 +62,9 @@ func (w *World) rotAndRead(f plan.Fault) {
 		return
 	}
 	event, byFeed := w.Checks.FeedEvent(uid, n), r.UpTo(2) == 0
+	if w.rotRevision(s, c, event.Conversation, w.Roll("rot revision", f.ID)) {
+		return
+	}
 	where := []row.Range{chat.MessageAt(event.Index), chat.ThreadRange(event.Conversation, event.From, event.From)}
 	if byFeed {
 		where[1] = chat.FeedRange(uid, n, n)
@@ -75,12 +79,31 @@ func (w *World) rotAndRead(f plan.Fault) {
 		c.BeginSecondFeed(there, n-1)
 		return
 	}
-	members, direct := l.Chat.Members(event.Conversation)
-	page := replica.History{Members: members, Before: event.From + 1 + r.Next()%2, Limit: w.Plan.Knobs.Page}
+	w.readPageAt(s, c, event.Conversation, event.From+1+r.Next()%2)
+}
+
+// readPageAt has a client read, from the rows of one server, the page of a conversation that ends before a message.
+func (w *World) readPageAt(s *Server, c *Client, id chat.ConversationID, before uint64) {
+	members, direct := w.Checks.Ledger.Chat.Members(id)
+	page := replica.History{Members: members, Before: before, Limit: w.Plan.Knobs.Page}
 	if !direct {
-		page.Conversation = event.Conversation
+		page.Conversation = id
 	}
-	c.aside(there, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
+	c.aside(int(s.ID)-1, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
+}
+
+// rotRevision is rotAndRead for the rows of an edit or a removal. Removals are rare, so they come first.
+func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *plan.Roll) bool {
+	edits := chat.EditRange(id, 1, math.MaxInt64)
+	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditedRange(edits)} {
+		if rows, err := s.Disk.Scan(where); err == nil && len(rows) > 0 && r.UpTo(2) == 0 {
+			victim := rows[r.UpTo(len(rows))]
+			w.damageRow(s, victim, r)
+			w.readPageAt(s, c, id, uint64(victim.Values[1].Int)+1)
+			return true
+		}
+	}
+	return false
 }
 
 // rotActivity is rotAndRead for the rows of an activity, a thread or a list. It says false if it has damaged none.
