@@ -190,8 +190,9 @@ func (k *Checks) staysOut(s *view.Server) {
 	if len(s.Out.Pushes)+len(s.Out.Attached)+len(s.Out.Fetches) > 0 {
 		k.fail(ofQuarantine, "n%d serves a feed or a read from rows that it has condemned", s.ID)
 	}
+	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone) // its answer to a test rests on no rows
 	for i := range s.Out.Replies {
-		if r := &s.Out.Replies[i]; conclusive(r.Class) && !k.answersChange(s, r) {
+		if r := &s.Out.Replies[i]; conclusive(r.Class) && !k.answersChange(s, r) && !ofPushService {
 			k.fail(ofQuarantine, "n%d answers a call from rows that it has condemned", s.ID)
 		}
 	}
