@@ -111,11 +111,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 	edit := numberRow(editTable, uint64(msg.Conversation), msg.Seq, at.Index, msg.Index)
 	edit.Values[4].Str = msg.Body
-	edited := editedRow(edit)
-	if msg.RemovedBy != "" {
-		edited.Values[2].Int *= -1
-	}
-	return append(effects, row.Effect{Op: row.Put, Row: edit}, row.Effect{Op: row.Put, Row: edited})
+	return append(effects, row.Effect{Op: row.Put, Row: edit}, row.Effect{Op: row.Put, Row: editedRow(edit, msg.RemovedBy != "")})
 }
 
 // unsend erases the first text of a message, and what is attached to it. Its thread stays.
@@ -142,8 +138,12 @@ func (m Message) Replaced() Message {
 	return m
 }
 
-func editedRow(edit row.Row) row.Row {
-	return row.Row{Table: editedTable, Values: slices.Clone(edit.Values[:len(editedTable.Columns)])}
+func editedRow(edit row.Row, removed bool) row.Row {
+	r := row.Row{Table: editedTable, Values: slices.Clone(edit.Values[:len(editedTable.Columns)])}
+	if removed {
+		r.Values[2].Int *= -1
+	}
+	return r
 }
 
 func (s *State) refuseEdit(v view, body string) Code {
@@ -302,6 +302,10 @@ func (m *mender) learnRevision(r row.Row) {
 
 // revisions keeps the rows of edits whose conversations stand.
 func (m *mender) revisions(rows []row.Row) {
+	removed := map[uint64]bool{}
+	for _, r := range m.withStanding(m.by[removalTable], 2) {
+		removed[uint64(r.Values[2].Int)] = true
+	}
 	for _, r := range rows {
 		rev, err := RevisionOf(r)
 		if err != nil || m.s.threadOf(rev.Conversation) == nil || m.isSwept(rev.Conversation, rev.Seq) {
@@ -313,7 +317,7 @@ func (m *mender) revisions(rows []row.Row) {
 		m.s.threadOf(rev.Conversation).edited = true
 		m.cold = append(m.cold, r)
 		if r.Table == editTable { // made anew: one without its edit would stop readers
-			m.cold = append(m.cold, editedRow(r))
+			m.cold = append(m.cold, editedRow(r, removed[rev.Message]))
 		}
 		if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
 			msg.Body = "" // the log must not bring back what was taken back

@@ -2,7 +2,6 @@ package world
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -94,7 +93,7 @@ func (w *World) readPageAt(s *Server, c *Client, id chat.ConversationID, before 
 
 // rotRevision is rotAndRead for the rows of an edit or a removal. Removals are rare, so they come first.
 func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *plan.Roll) bool {
-	edits := chat.EditRange(id, 1, math.MaxInt64)
+	edits := chat.EditRange(id, 1, 1<<62)
 	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditedRange(edits)} {
 		if rows, err := s.Disk.Scan(where); err == nil && len(rows) > 0 && r.UpTo(2) == 0 {
 			victim := rows[r.UpTo(len(rows))]
