@@ -49,8 +49,7 @@ func (w *follower) erasedShown(f *feed, e *push) {
 	}
 	now := instant{t: w.later(e.T)}
 	expires := func(o *operation) bool {
-		ofRoom := o.roomID == e.Room || w.rooms.imports[e.Room].isGeneral() // which may have it from the room that it replaces
-		covers := o.adminKind() == AdminRetention || o.adminKind() == AdminRoomRetention && ofRoom
+		covers := o.adminKind() == AdminRetention || o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID)
 		return covers && o.seconds != 0 && (sent == nil || w.mayHavePassed(o.seconds, instant{t: sent.call}, now))
 	}
 	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logKeeps(e, now)) {

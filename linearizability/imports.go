@@ -187,6 +187,13 @@ func (c imported) isPrivate() bool {
 
 func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spelt) == general }
 
+// mayHaveRetentionOf says whether the retention of another room may apply to a room. An imported #general takes over that of
+// the #general which it replaces.
+func (f *roomFacts) mayHaveRetentionOf(id, other uint64) bool {
+	name := f.names[other]
+	return id == other || f.imports[id].isGeneral() && (name == "" || f.mayNameOne(name, general))
+}
+
 // lists says that the account with a uid was a member when the conversation appeared.
 func (c imported) lists(uid uint64) bool {
 	if c.finish != nil {

@@ -79,6 +79,8 @@ func TestImportsInFeeds(t *testing.T) {
 		{inRoom + "push 1 1 @27 room-message 22#3 20:x; phase drained", ""},
 		{oldHidden + "operator admin room-retention - room=2 seconds=9 = @25; operator admin import-finish - room=22 to=#general = @26;" +
 			"d1 room send #general body=x = 22#3 @27; push 1 1 @27 room-erased 22#3", ""},
+		{oldHidden + "d1 room create #b = 25#1 @25; operator admin room-retention - room=25 seconds=9 = @26;" +
+			"operator admin import-finish - room=22 to=#general = @27; d1 room send #general body=x = 22#3 @28; push 1 1 @28 room-erased 22#3", RuleFeedErased},
 		{inRoom + "phase drained", RuleFeedComplete},
 		{inRoom + "push 1 1 @23 room-message 22#1 20:i1", "imported"},
 		{inRoom + "d3 room send #old body=y = 22#4 @28; push 1 1 @28 room-message 22#4 20:y", RuleFeedGap},

@@ -359,7 +359,8 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 		case err != nil:
 			return nil, err
 		case r.Table == editedTable:
-			if wanted = append(wanted, rev); r.Values[2].Int < 0 {
+			wanted = append(wanted, rev)
+			if r.Values[2].Int < 0 {
 				removed = append(removed, rev)
 			}
 		default:

@@ -85,3 +85,27 @@ func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 	a.step(replica.Fetched{ID: held[0].ID, Rows: rows})
 	want(t, "replies", len(a.replies), 0)
 }
+
+// A read of edits that began below level Teams has not asked for removals. If one comes meanwhile, the read is repeated.
+func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
+	a, ada, bob := inRoom(t, nil)
+	seq := a.apply(bob, toOps("rude")).Seq
+	a.apply(bob, chat.Edit{In: ops, Seq: seq, Body: "ruder"})
+	a.settle()
+	held := new([]replica.Fetch)
+	a.held = held
+	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: ops.Name}}}})
+	for (*held)[0].Ranges[0].Table != chat.EditRange(0, 0, 0).Table {
+		a.held = nil
+		answer := a.perform(&replica.Output{Fetches: *held})[0]
+		*held, a.held = nil, held
+		a.step(answer)
+	}
+	a.held = nil
+	a.upgrade()
+	a.apply(ada, chat.RemoveMessage{In: ops, Seq: seq})
+	a.held = held
+	a.answerHeld()
+	messages := a.answered(7, 99).Thread.Messages
+	want(t, "removed by", messages[len(messages)-1].RemovedBy, "ada")
+}

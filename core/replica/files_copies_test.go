@@ -49,6 +49,18 @@ func TestCopyIsFoundDuringAJob(t *testing.T) {
 	want(t, "lacking", a.m.Status().Files.Lacking.Files, 0)
 }
 
+// A check that has found a copy good does not count if a reader has found it damaged since the check began.
+func TestDamageDuringACheckOutweighsIt(t *testing.T) {
+	a := start(t, nil)
+	_, f := uploaded(a)
+	var out replica.Output
+	a.m.Step(a.now, replica.FileDamaged{Key: f.Key()}, &out)
+	check := out.FileJobs[0]
+	a.m.Step(a.now, replica.FileDamaged{Key: f.Key()}, &replica.Output{})
+	a.m.Step(a.now, replica.FileDone{ID: check.ID}, &replica.Output{})
+	want(t, "lacking", a.m.Status().Files.Lacking.Files, 1)
+}
+
 // A file is not declared lost while a copy waits for its check, which may find it good.
 func TestSuspectCopiesAreCheckedFirst(t *testing.T) {
 	c := newSharers(t)
