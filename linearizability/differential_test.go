@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"parley/internal/slow"
 )
 
 var (
@@ -22,6 +24,7 @@ var differentialRules = append([]Rules{{LoginMulti, ExpiryLogged}, {LoginMulti, 
 //
 //	go test ./linearizability -run TestDifferential -histories 100000 -timeout 60m -v
 func TestDifferential(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const shards = 2
 	for shard := range uint64(shards) {

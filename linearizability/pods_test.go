@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"parley/internal/slow"
 )
 
 // A podPlan is for a history of many worlds that have nothing to do with each other: each with a
@@ -91,6 +93,7 @@ func intoPod(e *Event, pod int, ids uint64) {
 
 // Pods are judged apart, and one that a bad server made is found among all the others.
 func TestPods(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	found := 0
 	for seed := range uint64(16) {

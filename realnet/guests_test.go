@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -54,6 +55,7 @@ func TestStrangersKeepNobodyOut(t *testing.T) {
 // If all for whom there is room have logged in, the next one is told so, and that nothing was applied. Other servers and
 // parleyd status get in.
 func TestFullServer(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Limits: realnet.Limits{Connections: 2, OfOne: 2}})
 	leader := c.Leader()

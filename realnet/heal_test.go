@@ -8,6 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/sqlite"
@@ -16,6 +17,7 @@ import (
 // A server whose disk has changed what people wrote, in its rows and in its log, says so, serves none of it,
 // and has it all again from the others.
 func TestADamagedServerHealsItself(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, 1_000_000

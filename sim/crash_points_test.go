@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/slow"
 	"parley/sim/plan"
 )
 
@@ -12,6 +13,7 @@ import (
 //
 //	go test ./sim -run TestEveryCrashPoint -count=1 -v -seeds=1-10
 func TestEveryCrashPoint(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	from, to := seedRange(t, 3)
 	stride, runs := 47, map[Remains]int{}

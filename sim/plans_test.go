@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"parley/internal/slow"
 )
 
 // A plan that was written and read again is the same plan, and runs the same.
 func TestAPlanSurvivesItsFile(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, profile := range []Profile{Lite, Std, Long} {
 		for seed := range uint64(20) {

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/slow"
 	lin "parley/linearizability"
 )
 
@@ -203,6 +204,7 @@ func writeHistory(t *testing.T, name string, r *Result) {
 //
 // It takes a quarter of an hour; -seed chooses another.
 func TestLongHistory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	name := *fileFlag
 	if name == "" || *seedsFlag != "" {
@@ -281,6 +283,7 @@ func TestAnotherProcessSeesTheSameRun(t *testing.T) {
 
 // One plan, one trace: twice in a row, after other worlds, and whatever the runtime does meanwhile.
 func TestARunIsTheSameEveryTime(t *testing.T) {
+	slow.Test(t)
 	seeds := []uint64{3, 11, 29}
 	first := map[uint64]uint64{}
 	for _, seed := range seeds {

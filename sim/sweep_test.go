@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/slow"
 )
 
 // enough is from how many seeds on every mark that is not rare must have been hit. A smaller sweep, of at
@@ -122,6 +124,7 @@ func TestNoSeedDrawsWhatIsForHands(t *testing.T) {
 
 // A canary fails whatever its seed, and by the checker that guards what a disk acknowledges.
 func TestEveryCanaryDies(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for seed := range uint64(25) {
 		p := Canary(seed)
@@ -161,6 +164,7 @@ func TestACheckerCanBeLeftOut(t *testing.T) {
 
 // A plan without a kind of fault has all others, with their own draws; what does not exist is refused.
 func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	p := Generate(8, Lite)
 	for _, f := range slices.CompactFunc(slices.Clone(p.Faults), func(a, b Fault) bool { return a.Kind == b.Kind }) {
@@ -182,6 +186,7 @@ func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
 
 // What struck is a plan of its own, which no longer depends on who leads or on what happens, and runs the same.
 func TestThePinnedPlanRunsTheSame(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	waited := 0
 	for seed := range uint64(24) {

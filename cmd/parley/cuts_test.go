@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/render"
+	"parley/internal/slow"
 	"parley/realnet/client"
 )
 
@@ -46,6 +47,7 @@ func startCuts(t *testing.T) *cuts {
 // of the client, then retried: the same result, and one effect (T11, C08, C15). The simulator cuts
 // between any two steps; this is the same on real files and sockets.
 func TestT11Cuts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := startCuts(t)
 	c.must("sink", "signup", "sink")
@@ -231,6 +233,7 @@ func TestOutboxVoid(t *testing.T) {
 // \delete while the leader goes and its reply is lost, retried with the next one: Account deleted.
 // (T10, C40–C44).
 func TestT10DeleteDuringFailover(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var nets []*proxy
 	dir := t.TempDir()

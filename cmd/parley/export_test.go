@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/slow"
 	"parley/realnet/client"
 )
 
@@ -59,6 +60,7 @@ func (l smallPages) Download(ctx context.Context, d client.Download) (chat.File,
 
 // A person's export has what they may read and no more, in a private file that replaces nothing. A missing file is reported.
 func TestPersonalExport(t *testing.T) {
+	slow.Test(t)
 	p := newWithFolder(t)
 	p.play([]step{
 		{"ada", 0, "send #ops look --file $D/a.txt", ""},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
@@ -109,6 +110,7 @@ func TestFirstContact(t *testing.T) {
 
 // A changed key is refused with both keys, --insecure or not. An invite without a code brings the new one, and the login stays.
 func TestChangedKey(t *testing.T) {
+	slow.Test(t)
 	r := newRemote(t, 1, true)
 	r.says(0, "", "ada", "", "signup", "ada", "--server", r.addresses()[0], "--insecure")
 	before, home := r.invitation(), r.nodes[0].home

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
 // An invite that mail has wrapped and quoted works at the prompt, through a pipe and as an argument, also with --record.
 func TestJoinWithAWrappedInvite(t *testing.T) {
+	slow.Test(t)
 	r := newRemote(t, 1, false)
 	in := r.invitation()
 	realnettest.Until(t, "an invite", func() bool {

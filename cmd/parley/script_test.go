@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -32,6 +33,7 @@ import (
 //
 // Files stand at the end, after lines "-- name --".
 func TestScripts(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	paths, err := filepath.Glob("testdata/script/*.txt")
 	if err != nil || len(paths) == 0 {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/slow"
 	"parley/realnet/realnettest"
 )
 
@@ -54,6 +55,7 @@ func TestLocalTroubleIsNoRefusal(t *testing.T) {
 
 // Whoever stops a command learns from its exit code and its words whether something of it is left.
 func TestStoppedBySignal(t *testing.T) {
+	slow.Test(t)
 	dir := t.TempDir()
 	s, err := startServers(t, dir, 1, true, nil)
 	if err != nil {

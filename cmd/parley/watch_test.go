@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/slow"
 )
 
 var (
@@ -18,6 +20,7 @@ var (
 
 // watch shows one's own messages with a mark, or leaves them out: a program that answers each must not answer itself.
 func TestWatchOwnMessages(t *testing.T) {
+	slow.Test(t)
 	r := newRoom(t, true)
 	as := func(name string, args ...string) {
 		t.Helper()

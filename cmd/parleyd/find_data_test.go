@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -13,6 +14,7 @@ import (
 // Commands find the server in ./parley-data or $PARLEYD_DATA, and status then has the details. Commands about one server's files
 // do not choose among several, and those that give data up never guess.
 func TestCommandsFindTheirDirectory(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Leader()

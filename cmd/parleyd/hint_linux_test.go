@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/internal/hinttest"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -67,6 +68,7 @@ func (f *follower) serve(printed string) {
 
 // Each hint about a server that is stopped, or that refuses a command, leads on as it is printed.
 func TestHintsOfOneServerWork(t *testing.T) {
+	slow.Test(t)
 	f := newFollower(t, 1)
 	start := f.on(exitNoQuorum, "status")
 	if !strings.Contains(start, movedRemedy) {
@@ -140,6 +142,7 @@ func TestUpgradeHintWorks(t *testing.T) {
 
 // A frozen server is not taken for a lost majority.
 func TestFrozenServerIsNamed(t *testing.T) {
+	slow.Test(t)
 	f := newFollower(t, 1)
 	f.serve(f.on(exitNobody, "set"))
 	f.on(exitOK, "set")

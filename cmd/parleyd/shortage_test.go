@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/slow"
 	"parley/realnet/realnettest"
 )
 
@@ -17,6 +18,7 @@ import (
 
 // A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the WAL (-shm) can be made.
 func TestStartOnAFullDisk(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.dirs[0] = onSmallDisk(t, s.dirs[0])

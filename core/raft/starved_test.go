@@ -3,6 +3,8 @@ package raft
 import (
 	"testing"
 	"time"
+
+	"parley/internal/slow"
 )
 
 // starve has a cluster work that gets little of its machines: servers stand still again and again, and saves take
@@ -35,6 +37,7 @@ func (w *world) replaced() time.Duration {
 // Servers that are all slow, but there, do not depose each other again and again. When they are quick again, a
 // leader that falls silent is replaced as fast as ever.
 func TestStarvedServersKeepTheirLeader(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		name          string
 		stands, fsync time.Duration

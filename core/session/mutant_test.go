@@ -1,6 +1,10 @@
 package session
 
-import "testing"
+import (
+	"testing"
+
+	"parley/internal/slow"
+)
 
 // Bugs planted on purpose: judge must see each of them within a few hundred worlds. A check that
 // cannot fail is no check.
@@ -57,6 +61,7 @@ func (t shortMemory) Record(r Request, result []byte, pos uint64) {
 }
 
 func TestPlantedBugs(t *testing.T) {
+	slow.Test(t)
 	client := func(bug func(*world, *Client)) func(*world) {
 		return func(w *world) { w.mutate = func(c *Client) { bug(w, c) } }
 	}

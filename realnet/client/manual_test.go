@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/slow"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -37,6 +38,7 @@ func buildManualClient(t *testing.T) string {
 
 // The client in the manual signs up, and answers each message once.
 func TestManualClient(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	program := buildManualClient(t)
 	c := realnettest.Start(t, realnettest.Options{Size: 1})

@@ -9,10 +9,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/slow"
 )
 
 // Every command and flag that the help of a release shows is still there, and each flag has its short form and its default.
 func TestReleasedCommandsAndFlags(t *testing.T) {
+	slow.Test(t)
 	eachRelease(t, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)

@@ -12,6 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/internal/slow"
 )
 
 const childEnv = "PARLEY_SQLITE_KILL_ME"
@@ -57,6 +58,7 @@ func tryOpen(dir string) (replica.Store, *life, error) {
 
 // A process killed at any moment leaves a prefix of its saves, with all that it said were durable.
 func TestKill(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	if s, _ := opened(t, dir); s.Close() != nil {

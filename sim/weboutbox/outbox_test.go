@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/dop251/goja"
+
+	"parley/internal/slow"
 )
 
 var seeds = flag.Uint64("seeds", 128, "how many worlds; each 64 have all combinations of faults")
@@ -183,6 +185,7 @@ func TestRollbackScripts(t *testing.T) {
 
 // The worlds notice each of these changes to outbox.js.
 func TestPagePlantedBugs(t *testing.T) {
+	slow.Test(t)
 	for _, bug := range []struct {
 		name, right, wrong, noticed string
 		faults                      uint64

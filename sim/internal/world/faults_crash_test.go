@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/slow"
 	lin "parley/linearizability"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -49,6 +50,7 @@ func TestWallClocksJump(t *testing.T) {
 
 // What clients see is the same whatever wall clocks show.
 func TestWallClocksDecideNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	seen := func(p plan.Plan) string {
 		r := run(p)
