@@ -35,13 +35,18 @@ func TestDamagedCopyLeavesTheCache(t *testing.T) {
 	want(t, "copies", fmt.Sprint(c.files.good[0]), "map[]")
 }
 
-// A copy that an operator puts back counts also if a job for that file is out just then.
-func TestCopyIsFoundDuringAJob(t *testing.T) {
+// duringACheck is a server that has begun to check its copy of a file, and has no answer yet.
+func duringACheck(t *testing.T) (*alone, *chat.File, replica.FileJob) {
 	a := start(t, nil)
 	_, f := uploaded(a)
 	var out replica.Output
 	a.m.Step(a.now, replica.FileDamaged{Key: f.Key()}, &out)
-	check := out.FileJobs[0]
+	return a, f, out.FileJobs[0]
+}
+
+// A copy that an operator puts back counts also if a job for that file is out just then.
+func TestCopyIsFoundDuringAJob(t *testing.T) {
+	a, f, check := duringACheck(t)
 	a.step(replica.FilesFound{List: []replica.FoundFile{{Key: f.Key(), Size: f.Size}}})
 	a.step(replica.FileDone{ID: check.ID, Failure: replica.FileMissing})
 	a.settle()
@@ -51,11 +56,7 @@ func TestCopyIsFoundDuringAJob(t *testing.T) {
 
 // A check that has found a copy good does not count if a reader has found it damaged since the check began.
 func TestDamageDuringACheckOutweighsIt(t *testing.T) {
-	a := start(t, nil)
-	_, f := uploaded(a)
-	var out replica.Output
-	a.m.Step(a.now, replica.FileDamaged{Key: f.Key()}, &out)
-	check := out.FileJobs[0]
+	a, f, check := duringACheck(t)
 	a.m.Step(a.now, replica.FileDamaged{Key: f.Key()}, &replica.Output{})
 	a.m.Step(a.now, replica.FileDone{ID: check.ID}, &replica.Output{})
 	want(t, "lacking", a.m.Status().Files.Lacking.Files, 1)
