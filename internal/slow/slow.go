@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Test skips a test unless the flag -run has chosen it. So "go test -run . ./..." runs all tests, as CI does.
+// Test skips a test unless the flag -run has chosen it. So "go test ./... -run ." runs all slow tests, as CI does.
 func Test(t *testing.T) {
 	t.Helper()
 	if flag.Lookup("test.run").Value.String() == "" {
