@@ -27,9 +27,6 @@ import (
 // C14, C27, C31, C32).
 func TestT4OfflineUser(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("-short: it kills processes; .ci/run runs it")
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	cluster := runDemoCluster(t, ctx)
@@ -237,9 +234,6 @@ func TestWatchSignalsAndLock(t *testing.T) {
 
 // The demo holds, says so in the lines of the manual, says what to try next, and leaves nothing behind.
 func TestDemo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: it kills processes; .ci/run runs it")
-	}
 	temp := t.TempDir()
 	cmd := parley(t, t.TempDir(), nil, "demo", "--messages", "40")
 	cmd.Env = append(cmd.Env, "TMPDIR="+temp)

@@ -26,9 +26,6 @@ func TestMain(m *testing.M) {
 
 func bench(t *testing.T, args ...string) (r report) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: it starts processes; .ci/run runs it")
-	}
 	var out strings.Builder
 	args = append([]string{"--start", "3", "--json", "--warmup", "10ms", "--timeout", "2m"}, args...)
 	if err := run(t.Context(), args, &out); err != nil {
@@ -107,9 +104,6 @@ func TestRateOnABusyAccount(t *testing.T) {
 
 // A list is a run for each number, and becomes a table and a plot in a page.
 func TestFigure(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: it starts processes; .ci/run runs it")
-	}
 	dir := t.TempDir()
 	page := filepath.Join(dir, "page.md")
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "images"), 0o700), os.WriteFile(page, []byte("<!-- some -->\n<!-- /some -->\n"), 0o600)); err != nil {

@@ -35,7 +35,7 @@ func Command(t testing.TB, printed, where string, fill map[string]string) []stri
 		return name
 	})
 	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skip(err)
+		t.Skipf("it needs a shell to split the command: %v", err)
 	}
 	out, err := exec.Command("sh", "-c", `printf '%s\n'`+command).Output()
 	if err != nil {
