@@ -143,7 +143,7 @@ func (sp *spec) deleteRoom(s *state, st *step) outcome {
 		return outcome{code: st.code()}
 	case !found && !r.deleted, r.isDirect(), r.isGroup():
 		return outcome{code: codeNoSuchRoom}
-	case r.name == general && !r.archived:
+	case r.name == general && r.isLive(s):
 		return outcome{code: codeNotAllowed}
 	case name != r.name:
 		return outcome{code: codeNotConfirmed}

@@ -17,7 +17,10 @@ const (
 
 // Who may remove, report, delete and erase, and that nothing of it is read afterwards, while all else is.
 func TestErasureAnswers(t *testing.T) {
-	const removed = bothInRoom + "d2 room send #ops body=x = 13#4 @17; d1 room remove-message 13#4 = 13#4 @18;"
+	const (
+		removed        = bothInRoom + "d2 room send #ops body=x = 13#4 @17; d1 room remove-message 13#4 = 13#4 @18;"
+		privateGeneral = "d1 room archive #general = 2#1 @13; d1 room create-private #general = 14#1 @14;"
+	)
 	judgeAnswers(t, [][3]string{
 		{removed + readOps, "= room=13 3:11:m2 4:12:* last=4", "= room=13 3:11:m2 4:12:x last=4"},
 		{removed + readOps, "= room=13 3:11:m2 4:12:* last=4", "= room=13 3:11:* 4:12:* last=4"},
@@ -44,6 +47,7 @@ func TestErasureAnswers(t *testing.T) {
 		{opsDeleted + "operator admin keep-forever - room=13", "! E_NO_SUCH_ROOM", "="},
 		{bothInRoom + "operator admin delete-room - room=13 to=#dev", "! E_NOT_CONFIRMED", "="},
 		{"a: d1 room create #ops; a info; d2 room create #ops ! E_NAME_TAKEN @14; operator admin delete-room - room=0 to=#dev", "! E_NO_SUCH_ROOM", "! E_NOT_CONFIRMED"},
+		{privateGeneral + "d1 delete = @15; operator admin delete-room - room=14 to=#general", "=", "! E_NO_SUCH_ROOM"},
 		{bobReports + "operator admin delete-room - room=13 to=#ops", "! E_NO_SUCH_ROOM", "="},
 
 		{bothInRoom + annErased + readOps, "= room=13 3:11:* last=3", "= room=13 3:11:m2 last=3"},
