@@ -244,8 +244,10 @@ func (c *Client) EndSecondFeed() {
 	}
 }
 
-// BeginSecondFeed reads the feed a second time, at the server of that place and behind an event.
+// BeginSecondFeed reads the feed a second time, at the server of that place and behind an event. It begins at the client's cursor at
+// the latest, because a server takes what a feed skips for acknowledged.
 func (c *Client) BeginSecondFeed(place int, after uint64) {
+	after = min(after, c.cursor)
 	c.seconds++
 	t := c.stream(place)
 	c.second = secondFeed{stream: t, sub: secondFrom + c.seconds, reader: feed.Reader{Cursor: after}}
