@@ -115,12 +115,16 @@ func (w *World) runUntil(limit time.Duration, done func() bool) bool {
 	return false
 }
 
-// maxEvents ends a run that does not end by itself: a verdict never depends on how fast the machine
-// was.
-const (
-	maxEvents      = 3_000_000
-	maxEventsPerOp = 1_000
-)
+// eventBudget ends a run that does not end by itself: a verdict never depends on how fast the machine was.
+func eventBudget(p *plan.Plan) uint64 {
+	budget := 3_000_000 + 1_000*uint64(len(p.Ops))
+	// A follower refuses entries that arrive ahead of a gap. If the network reorders a whole window of tiny messages, few fit each
+	// time, and the window is sent again. Catching up then takes events in the square of the lag.
+	if p.Knobs.MaxInflight == 0 && p.Knobs.MaxAppend < 1000 {
+		budget *= 10
+	}
+	return budget
+}
 
 func (w *World) step() {
 	at, e := w.queue.pop()

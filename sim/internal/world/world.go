@@ -135,7 +135,7 @@ func New(p plan.Plan, o Config) *World {
 			*w.link(a, b) = link{from: a, to: b}
 		}
 	}
-	w.budget = maxEvents + uint64(len(p.Ops)*maxEventsPerOp)
+	w.budget = eventBudget(&p)
 	if o.Events > 0 {
 		w.budget = min(w.budget, o.Events)
 	}
