@@ -268,13 +268,28 @@ func spoilRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool {
 		first := r.UpTo(len(d.Tables))
 		for i := range d.Tables {
 			t := d.Tables[(first+i)%len(d.Tables)]
-			if victim, ok := d.AnyRow(t, r); ok && d.verify(victim) == nil {
+			if victim, ok := d.AnyRow(t, r); ok && d.verify(victim) == nil && !d.CopyIsDamaged(victim) {
 				d.AddScar(how(d, victim))
 				return true
 			}
 		}
 		return false
 	}
+}
+
+// keysCopiedIn names the tables whose keys another table repeats, so that a reader notices a lost row.
+var keysCopiedIn = map[string]string{"edit": "edited", "removal": "edited", "activity": "activity_key"}
+
+// CopyIsDamaged says that a row's key is stored twice, and that the other row is damaged. No reader could notice the loss of both, so
+// faults spare such a row.
+func (d *Disk) CopyIsDamaged(r row.Row) bool {
+	return slices.ContainsFunc(d.Scars, func(s Scar) bool {
+		other := s.Row
+		if other.Table == nil || keysCopiedIn[r.Table.Name] != other.Table.Name && keysCopiedIn[other.Table.Name] != r.Table.Name {
+			return false
+		}
+		return r.Values[0].Int == other.Values[0].Int%bump && r.Values[1].Int == other.Values[1].Int
+	})
 }
 
 // AnyRow draws a row of a table, if it has one.
@@ -287,11 +302,13 @@ func (d *Disk) AnyRow(t *row.Table, r *plan.Roll) (row.Row, bool) {
 	return run[r.UpTo(len(run))], true
 }
 
+const bump = 1 << 40 // above all numbers of a world
+
 // bumped is a row with another value in a column.
 func bumped(r row.Row, col int) row.Row {
 	r.Values = slices.Clone(r.Values)
 	if r.Table.Columns[col].Kind == row.Int {
-		r.Values[col].Int += 1 << 40
+		r.Values[col].Int += bump
 	} else {
 		r.Values[col].Str += "~"
 	}

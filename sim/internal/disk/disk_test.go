@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 
@@ -168,6 +169,30 @@ func TestDamageOutlastsAPowerCut(t *testing.T) {
 		d.LosePower()
 		if rec, err := d.Recover(); rec.Verdict == replica.Clean {
 			t.Errorf("it is found clean: %v", err)
+		}
+	}
+}
+
+// Of two rows that hold one key, only one may be damaged. Rows of other messages and other tables are not spared.
+func TestCopyIsDamaged(t *testing.T) {
+	rowOf := func(table string, seq int64) row.Row {
+		tables := replica.Catalogue()
+		i := slices.IndexFunc(tables, func(t *row.Table) bool { return t.Name == table })
+		return row.Row{Table: tables[i], Values: []row.Value{{Int: 4}, {Int: seq}}}
+	}
+	for _, c := range []struct {
+		damaged, next row.Row
+		want          bool
+	}{
+		{rowOf("edited", 3), rowOf("edit", 3), true},
+		{rowOf("removal", 3), rowOf("edited", 3), true},
+		{bumped(rowOf("activity_key", 3), 0), rowOf("activity", 3), true},
+		{rowOf("edited", 3), rowOf("edit", 2), false},
+		{rowOf("edited", 3), rowOf("activity", 3), false},
+	} {
+		var d Disk
+		if d.AddScar(Scar{Row: c.damaged, Gone: true}); d.CopyIsDamaged(c.next) != c.want {
+			t.Errorf("%v after %v: want %t", c.next, c.damaged, c.want)
 		}
 	}
 }

@@ -139,6 +139,9 @@ func (w *World) rotActivity(s *Server, c *Client, r *plan.Roll) bool {
 
 // damageRow loses or changes a row that is about to be read.
 func (w *World) damageRow(s *Server, victim row.Row, r *plan.Roll) {
+	if s.Disk.CopyIsDamaged(victim) {
+		return
+	}
 	how := []func(*disk.Disk, row.Row) disk.Scar{disk.RemoveRow, disk.RemoveRow, disk.ChangeRow}[r.UpTo(3)]
 	s.Disk.AddScar(how(s.Disk, victim))
 	w.say(tape.Node(s.ID), "a row of table %s is damaged", victim.Table.Name)
