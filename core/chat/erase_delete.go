@@ -39,14 +39,16 @@ func (s *State) Outdated(p Piece) bool {
 	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
 }
 
-// SweepRanges asks for what a step needs beside the messages of its piece.
+// SweepRanges asks for what a step needs beside the messages of its piece. Where two tables have a key, it asks both: if the leader has
+// lost one of the rows, the step must not leave the other replicas with an erased text.
 func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	c := s.threadOf(p.Conversation)
 	if c.edited {
-		ranges = append(ranges, EditedRange(EditRange(c.id, p.From, p.To)))
+		edits := EditRange(c.id, p.From, p.To)
+		ranges = append(ranges, EditedRange(edits), edits)
 	}
 	if c.active != nil {
-		ranges = append(ranges, ActivityRanges(c.id, p.From, p.To)[0])
+		ranges = append(ranges, ActivityRanges(c.id, p.From, p.To)...)
 	}
 	if p.Walk == 0 {
 		ranges = append(ranges,
@@ -130,7 +132,7 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 // References go first, in steps of their own if need be, because one message can have any number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
 	c, d, references := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}, doomed{messages: messages}, 0
-	var err error
+	_, _, err := ActivitiesOf(rows) // only the activity tells which lists have its message
 	for _, r := range rows {
 		if r.Table != referenceTable {
 			err = cmp.Or(err, d.addOthers(r))
@@ -183,6 +185,7 @@ func (c *DeleteErased) addReferred(r row.Row) error {
 type doomed struct {
 	messages []Message
 	rows     []doomedRow
+	edited   []uint64 // the numbers of those whose edit is among the rows
 }
 
 type doomedRow struct {
@@ -200,11 +203,12 @@ func (d *doomed) addRow(message uint64, r row.Row) { d.add(message, r.Table, key
 func (d *doomed) addOthers(r row.Row) error {
 	key, first := keyOf(r), d.messages[0].Seq
 	switch r.Table {
-	case editedTable:
+	case editedTable, editTable:
 		rev, err := RevisionOf(r)
-		if err != nil {
+		if err != nil || slices.Contains(d.edited, rev.Seq) {
 			return err
 		}
+		d.edited = append(d.edited, rev.Seq)
 		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
 			d.add(rev.Message, t, key)
 		}
