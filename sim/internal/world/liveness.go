@@ -28,6 +28,7 @@ type living struct {
 	late    time.Duration // when a stream of the core last carried what was sent before all healed
 	haunted time.Duration // when one of the core last took a late copy for a sign of life from its leader
 	handing bool          // the leader was asked to hand over: an election is due
+	backlog raft.Index    // … and its last entry then, which an heir has to get first
 	heir    raft.ID       // outside the core, who was told to stand
 	lateFor raft.Term     // a server was told to stand for this term before all healed, and heard it afterwards
 	excused int
@@ -136,8 +137,8 @@ func (w *World) progress(kind result.Deadline, goal raft.Index) uint64 {
 }
 
 // await lets the world go on until nothing is owed any more. While the core makes progress, however slowly, it is on its way.
-// Entries that are committed after the limit is over for the first time are no progress. Nobody owes anything while nobody can
-// know whose rows are right: then writes stop.
+// Entries that are committed after the limit is over for the first time are no progress, nor are those that a leader takes while it is
+// to hand over. Nobody owes anything while nobody can know whose rows are right: then writes stop.
 func (w *World) await(kind result.Deadline, debt func() string) {
 	owed := func() string {
 		if w.atlas.excused() {
@@ -150,10 +151,12 @@ func (w *World) await(kind result.Deadline, debt func() string) {
 	began, goal := w.now, raft.Index(len(w.Checks.Log))
 	since, had, hottest := w.now, w.progress(kind, goal), time.Duration(0)
 	paid := w.failure == nil && w.runUntil(time.Hour, func() bool {
-		if w.now < max(began, w.living.haunted)+limit {
+		if kind == result.HandOverDeadline {
+			goal = w.living.backlog
+		} else if w.now < max(began, w.living.haunted)+limit {
 			goal = raft.Index(len(w.Checks.Log))
 		}
-		if now := w.progress(kind, goal); kind != result.HandOverDeadline && now > had {
+		if now := w.progress(kind, goal); now > had {
 			since, had = w.now, now
 		}
 		if kind == result.LeaderDeadline {
@@ -353,7 +356,7 @@ func (w *World) handOver() {
 		return
 	}
 	old := w.server(l.leader)
-	l.handing = true
+	l.handing, l.backlog = true, old.Status.Raft.Last.Index
 	w.say(tape.Who{}, "n%d is asked to hand over", old.ID)
 	old.take(replica.Resign{})
 	kind := result.HandOverDeadline
