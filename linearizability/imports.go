@@ -162,7 +162,7 @@ func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
 	r.id, r.edits, r.details = hidden.id, hidden.edits, r.details.xor(hidden.details)
 	for _, acct := range []int32{a, b} {
 		m, _ := r.member(acct)
-		m.mark = r.last.count()
+		m.joined, m.mark = r.last.count(), r.last.count()
 		r.put(m)
 	}
 	s.replaceRoom(hidden.no, nil)
