@@ -26,3 +26,13 @@ func TestReadMarkBeforeKeptMessages(t *testing.T) {
 		judgeBothWays(t, "phase whole;"+test[0]+" "+test[3]+" @99", Illegal, "")
 	}
 }
+
+// The servers do not keep the numbers of imported messages, so a mark that is put before one stays.
+func TestReadMarkBeforeImportedMessages(t *testing.T) {
+	const hasMarks = "d1 room mark-read 2#0 = 2#0 @13;" // in a conversation that is older than read marks, nearly any mark fits
+	wrote := hasMarks + finishedPair + "d2 room mark-unread 22#0 = 22#0 @26;"
+	for i := range keptOwn {
+		wrote += fmt.Sprintf("d2 send cat b%d = 12,20#%d @%d;", i, 3+i, 27+i)
+	}
+	judgeAnswers(t, [][3]string{{wrote + "d2 room mark-unread 22#9", "= 22#0", "= 22#2"}})
+}

@@ -302,7 +302,7 @@ func (d *Disk) AnyRow(t *row.Table, r *plan.Roll) (row.Row, bool) {
 	return run[r.UpTo(len(run))], true
 }
 
-const bump = 1 << 40 // above all numbers of a world
+const bump = 1 << 40 // above all ids of a world
 
 // bumped is a row with another value in a column.
 func bumped(r row.Row, col int) row.Row {
