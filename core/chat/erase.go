@@ -65,6 +65,7 @@ func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Out
 	s.passErased(c, through)
 	for _, v := range s.subscribersIn(c.id) {
 		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
+		s.dropReadAlerts(v.viewer.uid, c.id) // the mark may have moved further
 	}
 	s.closeReports(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
 	out.ErasedChanged = true
