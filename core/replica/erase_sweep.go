@@ -137,17 +137,22 @@ func (m *Machine) stepFor(ranges []row.Range, answer Rows, out *Output) (err err
 		}
 		bytes += perMessage + len(messages[i].Body)
 	}
-	w.size = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.size, firstPiece), largestPiece), rangesAtLeast)
 	var others []row.Row
 	for i := len(messages); i < len(ranges); i++ {
 		others = append(others, m.overlay.merge(ranges[i], answer.Index, answer.Sets[i])...)
 	}
+	for _, r := range others { // an edit can be much longer than its message's row
+		for _, v := range r.Values {
+			bytes += len(v.Str)
+		}
+	}
+	w.size = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.size, firstPiece), largestPiece), rangesAtLeast)
 	if p.Walk != 0 {
 		return m.blankingFor(messages, others, out)
 	}
 	step, err := chat.Deletion(p, messages, others)
 	if step.To < p.To { // the rest was read for nothing
-		w.size = max(uint64(len(messages))/2, rangesAtLeast)
+		w.size = max(min(w.size, uint64(len(messages))/2), rangesAtLeast)
 	}
 	if err == nil {
 		m.takeStep(step, out)

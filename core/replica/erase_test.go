@@ -204,6 +204,37 @@ func TestSweepOfAMessageWithManyEdits(t *testing.T) {
 	a.wantRows(noMessageRows)
 }
 
+// A sweep reads fewer messages at a time if they are long, also if only their edits are.
+func TestSweepOfLongEditsReadsSmallPieces(t *testing.T) {
+	a, ada, _, cat := withAdmin(t)
+	var id chat.ConversationID
+	for range 100 {
+		sent := a.apply(ada, toOps("x"))
+		a.apply(ada, chat.Edit{In: ops, Seq: sent.Seq, Body: strings.Repeat("x", 16<<10)})
+		id = sent.Conversation
+	}
+	a.settle()
+	a.held = new([]replica.Fetch)
+	a.apply(cat, chat.DeleteRoom{Room: id, Name: ops.Name})
+	var pieces []int64
+	for len(*a.held) > 0 {
+		held := *a.held
+		for _, r := range held[0].Ranges {
+			if r.Table.Name == "edit" {
+				pieces = append(pieces, r.To-r.From+1)
+			}
+		}
+		a.held = nil
+		answer := a.perform(&replica.Output{Fetches: held})[0]
+		a.held = new([]replica.Fetch)
+		a.step(answer)
+		a.wait(time.Second)
+	}
+	if len(pieces) < 2 || slices.Max(pieces[1:]) > 16 {
+		t.Errorf("pieces of %v messages, want at most 16 after the first", pieces)
+	}
+}
+
 // Who has reported a message and blocked its author still hears that it is removed.
 func TestRemovalPassesABlock(t *testing.T) {
 	a, ada, bob, cat := withAdmin(t)
