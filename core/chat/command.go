@@ -79,7 +79,7 @@ type Info struct {
 	Token        Token
 	WhenFenced   bool // a device may give it after another one has taken over
 
-	WhenDiskIsShort bool // it passes while the disk is short of space, because it adds no rows or leads to fewer
+	WhenDiskIsShort bool // it passes while the disk is short of space, because it frees space, or needs little and cannot wait
 	Background      bool // programs give it without being asked, so it never raises the feature level
 
 	// With NeedsActivity the leader also reads the activity of message Seq, which the command may change: see activity.go.

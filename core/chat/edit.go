@@ -348,6 +348,12 @@ func EditedRange(edits row.Range) row.Range {
 	return edits
 }
 
+// RevisionRanges asks for all that RevisionsOf needs to notice a lost row. The EditRange comes first.
+func RevisionRanges(id ConversationID, from, to uint64) []row.Range {
+	edits := EditRange(id, from, to)
+	return []row.Range{edits, EditedRange(edits), RemovalRange(edits)}
+}
+
 // RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails if a row is missing.
 func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	var list, wanted, removed []Revision

@@ -187,8 +187,8 @@ func (s *State) messageRows(id ConversationID, from, to uint64, fetch func([]row
 
 func (s *State) changesOf(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]Revision, []StoredActivity, error) {
 	var ranges []row.Range
-	if edits := EditRange(id, from, to); s.HasEdits(id) {
-		ranges = append(ranges, edits, EditedRange(edits), RemovalRange(edits))
+	if s.HasEdits(id) {
+		ranges = RevisionRanges(id, from, to)
 	}
 	if s.HasActivity(id) {
 		ranges = append(ranges, ActivityRanges(id, from, to)...)

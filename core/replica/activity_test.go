@@ -345,6 +345,24 @@ func TestListsArePagedPastDeletedRows(t *testing.T) {
 	}
 }
 
+// callWithLostRow makes a call while the store leaves a row of a table out of its answers. It gives what the last answer leads to.
+func (a *alone) callWithLostRow(table string, call replica.Call) replica.Output {
+	a.held = new([]replica.Fetch)
+	a.step(replica.Calls{List: []replica.Call{call}})
+	out := replica.Output{Fetches: *a.held}
+	for a.held = nil; len(out.Fetches) > 0; {
+		in := a.perform(&replica.Output{Fetches: out.Fetches})[0].(replica.Fetched)
+		for i, set := range in.Rows.Sets {
+			if len(set) > 0 && set[0].Table.Name == table {
+				in.Rows.Sets[i] = slices.Delete(slices.Clone(set), len(set)/2, len(set)/2+1)
+			}
+		}
+		out = replica.Output{}
+		a.m.Step(a.now, in, &out)
+	}
+	return out
+}
+
 // A server whose store has lost an activity, a reply or a run of replies stops. It does not answer without them.
 func TestLostActivityIsNoticed(t *testing.T) {
 	for table, q := range map[string]replica.History{"activity": {}, "reply": {Root: 1}, "reply_run": {WithoutReplies: true}} {
@@ -352,19 +370,8 @@ func TestLostActivityIsNoticed(t *testing.T) {
 		reply := replyTo(chat.General, 1, "reply")
 		a.apply(people[0], chat.Send{To: chat.General, Body: "root"}, reply, reply, reply)
 		a.settle()
-		a.held, a.replies, q.With = new([]replica.Fetch), nil, chat.General
-		a.step(replica.Calls{List: []replica.Call{people[0].query(q)}})
-		out := replica.Output{Fetches: *a.held}
-		for a.held = nil; len(out.Fetches) > 0; {
-			in := a.perform(&replica.Output{Fetches: out.Fetches})[0].(replica.Fetched)
-			for i, set := range in.Rows.Sets {
-				if len(set) > 0 && set[0].Table.Name == table {
-					in.Rows.Sets[i] = slices.Delete(slices.Clone(set), len(set)/2, len(set)/2+1)
-				}
-			}
-			out = replica.Output{}
-			a.m.Step(a.now, in, &out)
-		}
+		q.With = chat.General
+		out := a.callWithLostRow(table, people[0].query(q))
 		if out.Fatal == "" || len(out.Replies) > 0 {
 			t.Errorf("without a row of %s: fatal %q and %d replies", table, out.Fatal, len(out.Replies))
 		}

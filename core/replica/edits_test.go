@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -108,4 +109,14 @@ func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
 	a.answerHeld()
 	messages := a.answered(7, 99).Thread.Messages
 	want(t, "removed by", messages[len(messages)-1].RemovedBy, "ada")
+}
+
+// Whom a root names follows its thread, on all replicas. So a leader that has lost the root's edit stops, and proposes no reply.
+func TestReplyToARootWhoseEditIsLost(t *testing.T) {
+	a, people := inTeam(t, "ada", "bob")
+	a.apply(people[0], chat.Send{To: chat.General, Body: "look"}, chat.Edit{In: general, Seq: 1, Body: "@bob look"})
+	a.settle()
+	if out := a.callWithLostRow("edit", people[0].command(replyTo(chat.General, 1, "reply"))); !strings.Contains(out.Fatal, "the edit of message 1") {
+		t.Errorf("fatal %q, want the missing edit", out.Fatal)
+	}
 }

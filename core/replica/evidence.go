@@ -162,7 +162,7 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 		if w.evidence.Message != nil {
 			ranges = chat.ActivityRanges(l.conversation, l.seq, l.seq)
 		} else if l.replaced != nil {
-			ranges[0] = chat.EditRange(l.conversation, l.seq, l.seq)
+			ranges = chat.RevisionRanges(l.conversation, l.seq, l.seq)
 		} else if l.index != 0 {
 			ranges[0] = chat.MessageAt(l.index)
 		}

@@ -85,8 +85,7 @@ func (t *messageTexts) forget(edited *chat.Message) {
 
 // rangesOf asks for an alert's message, and then for its newest text.
 func rangesOf(alert *chat.Alert) []row.Range {
-	edit := chat.EditRange(alert.Conversation, alert.Seq, alert.Seq)
-	return []row.Range{chat.MessageAt(alert.Message), edit, chat.EditedRange(edit), chat.RemovalRange(edit)}
+	return append([]row.Range{chat.MessageAt(alert.Message)}, chat.RevisionRanges(alert.Conversation, alert.Seq, alert.Seq)...)
 }
 
 // fetchTexts asks the store for the texts that this round has missed.

@@ -28,6 +28,7 @@ type user struct {
 	resting       bool
 	finished      bool
 	Conversations [][2]chat.UID // conversations it has met
+	inserted      []func()      // steps that a fault has put before the rest of the script
 	settled       []settledCall
 	repeats       uint64
 	Invite        chat.InviteHash // with which it signs up as a guest
@@ -52,6 +53,13 @@ func (c *Client) next() {
 		c.enter()
 	case c.Account != c.Number && c.visit == 0:
 		c.leave()
+	case len(c.inserted) > 0:
+		step := c.inserted[0]
+		c.inserted = c.inserted[1:]
+		c.rest(100*time.Millisecond, func() {
+			step()
+			c.next()
+		})
 	case c.item < len(c.script):
 		op := c.script[c.item]
 		c.item++

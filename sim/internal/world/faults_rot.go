@@ -2,6 +2,7 @@ package world
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -57,6 +58,10 @@ func (w *World) rotAndRead(f plan.Fault) {
 	}
 	c, there := readers[r.UpTo(len(readers))], int(s.ID)-1
 	uid, n := l.Devices[c.dev.id].UID, 1+r.Next()%c.cursor
+	if l.Model.Level() >= chat.Teams && w.Roll("rot root", f.ID).UpTo(3) == 0 {
+		w.rotEditedRoot(c, f)
+		return
+	}
 	if w.rotActivity(s, c, w.Roll("rot activity", f.ID)) {
 		return
 	}
@@ -103,6 +108,37 @@ func (w *World) rotRevision(s *Server, c *Client, id chat.ConversationID, r *pla
 		}
 	}
 	return false
+}
+
+// rotEditedRoot has a client write a message, edit a mention into it, and reply to it after the leader's row of the edit is damaged.
+// What the leader reads for a reply goes into the log, and so reaches all replicas.
+func (w *World) rotEditedRoot(c *Client, f plan.Fault) {
+	var root chat.Result
+	body := func(step int) string { return fmt.Sprintf("rot%d.%d.%d;", c.Number, f.ID, step) }
+	write := func() {
+		c.Submit(chat.Send{To: chat.General, Body: body(0)}, false, func(r *replica.Reply, code string) {
+			if r != nil && code == "" {
+				root = r.Result
+			}
+			c.Answered(r, code)
+		})
+	}
+	edit := func() {
+		if root.Seq != 0 {
+			c.Send(chat.Edit{In: chat.Where{Name: chat.General}, Seq: root.Seq, Body: body(1) + " @" + AccountName((c.Account+1)%w.Plan.Clients)})
+		}
+	}
+	reply := func() {
+		s := w.leader()
+		if s == nil || w.healed || root.Seq == 0 {
+			return
+		}
+		if rows, err := s.Disk.Scan(chat.EditRange(root.Conversation, root.Seq, root.Seq)); err == nil && len(rows) > 0 && w.mayDamage(s) {
+			w.damageRow(s, rows[0], w.Roll("rot edit", f.ID))
+			c.Send(chat.Send{To: chat.General, Body: body(2), ReplyTo: root.Seq, Placement: chat.InThread})
+		}
+	}
+	c.inserted = append(c.inserted, write, edit, reply)
 }
 
 // rotActivity is rotAndRead for the rows of an activity, a thread or a list. It says false if it has damaged none.
