@@ -237,7 +237,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 	case r.Notify != nil:
 		return m.notifyDifference(d, r)
 	case r.Invites != nil:
-		return m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index))
+		return m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index), c.TimeAt(uint64(r.Pos.Index)))
 	}
 	return nil
 }
@@ -309,13 +309,14 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 	return nil
 }
 
-// invitesDifference takes the server's cluster time from the list: it runs on between entries. An empty list can only be
-// compared with the invites that outlast the longest leap of a clock.
-func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64) *difference {
+// invitesDifference takes the server's cluster time from the list: it runs on from that of its last entry. An empty list can
+// only be compared with the invites that outlast the longest leap of a clock.
+func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, entryTime int64) *difference {
+	earliest := entryTime - int64(time.Millisecond) // a drifting clock may step back a little
 	time := m.at.Time + 100*day
 	for _, v := range m.invites {
 		if len(got) > 0 && v.hash == got[0].Hash && v.uses.at(pos) > 0 {
-			time = v.expires - got[0].LeftNs
+			time = max(v.expires-got[0].LeftNs, earliest)
 		}
 	}
 	return listsDiffer(got, m.openInvites(pos, time), fields)

@@ -79,6 +79,8 @@ func (k *Checks) hears(step view.Step) {
 	case p.Message.Change != nil && p.Message.Change.Change.Kind == replica.Announce:
 		if c := &p.Message.Change.Change; c.Ready {
 			l.ready[p.Message.From] = now
+		} else {
+			l.ready[p.Message.From] = 0
 		}
 	case m == nil:
 	case m.Kind == raft.TimeoutNow && m.Term == step.Was.Role.Term && m.Term+1 == st.Role.Term:
