@@ -242,9 +242,8 @@ func written(got *chat.Outcome, tables ...string) (rows []row.Row) {
 
 // ErasedText is a text that nobody may read any more.
 type ErasedText struct {
-	Text    string
-	Message *Message
-	Gone    uint64 // no row has it from this entry on; Now: the model does not know of one
+	Text string
+	Gone uint64 // no row has it from this entry on; Now: the model does not know of one
 }
 
 // ErasedTexts lists all of them but notices, whose texts repeat. Below level Teams nothing is erased.
@@ -254,7 +253,7 @@ func (m *Model) ErasedTexts() (list []ErasedText) {
 			versions := msg.versions()
 			for i, e := range versions {
 				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.Erased(Now)) {
-					list = append(list, ErasedText{e.Body, msg, min(m.overwritten(versions[i+1:]), cmp.Or(msg.swept, Now))})
+					list = append(list, ErasedText{e.Body, min(m.overwritten(versions[i+1:]), cmp.Or(msg.swept, Now))})
 				}
 			}
 		}

@@ -1,5 +1,6 @@
 // Package chatmodel is the simulator's own idea of the chat, written from docs/programming/guarantees.md, room-rules.md, conversation-rules.md,
-// notification-rules.md, erasure-rules.md, import-rules.md and limits.md. From core it takes only types, and the checksum function.
+// notification-rules.md, erasure-rules.md, import-rules.md and limits.md. From core it takes only types, constants,
+// the checksum function and the decoders of rows.
 //
 // A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It
 // forgets nothing, so it can also say what an account may see at any position, and a Server holds each answer and event to that.

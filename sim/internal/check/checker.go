@@ -46,7 +46,6 @@ type Hooks struct {
 type Applied struct {
 	Entry   *raft.Entry
 	Command chat.Command  // of an operator: a chat.ByOperator
-	By      *Device       // nil: the leader or an operator
 	Outcome *chat.Outcome // valid during the hook
 }
 

@@ -74,7 +74,7 @@ func New(w view.World, found Findings) *Checks {
 	return k
 }
 
-// reset forgets all but the counts.
+// reset forgets all but the counts and the workspaces.
 func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,

@@ -52,6 +52,7 @@ type purgingLife struct {
 	keepsLog bool // nothing but a purge compacts its log
 }
 
+// appliedTime is when a server had first applied so many entries.
 type appliedTime struct {
 	index raft.Index
 	at    time.Duration // on the server's clock

@@ -59,12 +59,6 @@ type filesCheck struct {
 	reported [plan.MaxMachines + 1]raft.Index // by server: the most that it had applied when it reported, in any life
 }
 
-// appliedAt is the time on a replica's clock at which it had first applied so many entries.
-type appliedAt struct {
-	index raft.Index
-	local time.Duration
-}
-
 // filesApplied looks at the files that an entry has made stored.
 func (k *Checks) filesApplied(a Applied) {
 	if _, stores := a.Command.(chat.StoreFiles); !stores || k.rewinding {
@@ -118,7 +112,7 @@ func (k *Checks) filesStepped(step view.Step) {
 		return
 	}
 	if n := len(f.applied); n == 0 || f.applied[n-1].index < s.Status.Applied {
-		f.applied = append(f.applied, appliedAt{s.Status.Applied, k.w.LocalTime(s)})
+		f.applied = append(f.applied, appliedTime{s.Status.Applied, k.w.LocalTime(s)})
 	}
 	for i := range s.Out.FileJobs {
 		k.beginsJob(s, &s.Out.FileJobs[i])
@@ -189,7 +183,7 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 
 // sinceApplied is how long ago a replica had applied an entry, and had read its folder.
 func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Duration {
-	return now - f.applied[slices.IndexFunc(f.applied, func(a appliedAt) bool { return a.index >= index })].local
+	return now - f.applied[slices.IndexFunc(f.applied, func(a appliedTime) bool { return a.index >= index })].at
 }
 
 // fileAnswered looks at the copies behind an answer. The model has the rest of it.

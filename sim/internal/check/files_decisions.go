@@ -35,7 +35,7 @@ type fileFacts struct {
 	goodBefore  []chat.FileKey // the same, before the present step began to delete
 	asked       []chat.FileID  // for a download
 	jobs        []replica.FileJob
-	applied     []appliedAt // since the scan
+	applied     []appliedTime // since the scan
 	heard       [plan.MaxMachines + 1]heardReport
 }
 

@@ -115,7 +115,7 @@ func (k *Checks) decide(e *raft.Entry) {
 		l.record(d, &req, e.Index)
 		k.executed(e, &req)
 		k.authorized(d, &req, e.Index)
-		k.applied(Applied{Entry: e, Command: req.Command, By: d, Outcome: &l.outcome})
+		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	}
 	for _, id := range l.outcome.Closed {
 		l.Devices[session.DeviceID(id)].Closed = e.Index

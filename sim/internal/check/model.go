@@ -12,7 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The rules of the chat are in package chatmodel. It fails under the names "accounts", "feed" and "answers".
+// The rules of the chat are in package chatmodel.
 
 // modelObserver passes on what the model finds.
 type modelObserver struct{ k *Checks }

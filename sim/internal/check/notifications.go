@@ -95,8 +95,8 @@ type sender struct {
 	out       []request
 	done      replica.Notification // that the present step has heard to be accepted
 
-	before, applied raft.Index // where the present step began and ended
-	appliedAt       time.Duration
+	applied   raft.Index // where the present step ended
+	appliedAt time.Duration
 
 	term    raft.Term     // that it leads; 0: none
 	ahead   time.Duration // cluster time is so far ahead of its clock
@@ -151,7 +151,7 @@ func (n *notifyCheck) follow(step view.Step) {
 	for s.now-s.committed[0].until > staleAtMost {
 		s.committed = s.committed[1:]
 	}
-	if s.before = s.applied; s.applied != v.Status.Applied {
+	if s.applied != v.Status.Applied {
 		s.applied, s.appliedAt = v.Status.Applied, s.now
 	}
 	if s.term != v.Leads() {

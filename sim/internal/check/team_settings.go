@@ -33,11 +33,7 @@ type teamSettings struct {
 }
 
 func (t *teamSettings) applied(a Applied) {
-	cmd := a.Command
-	if operated, ok := cmd.(chat.ByOperator); ok {
-		cmd = operated.Command
-	}
-	set, ok := cmd.(chat.Set)
+	set, ok := unwrapped(a.Command).(chat.Set)
 	if !ok {
 		return
 	}

@@ -17,7 +17,7 @@ func certificatesFeature() world.Feature {
 	return world.Feature{Name: "certificates", Mix: addCertificates, Ops: []world.Operation{{Kind: doCertify, Do: certify}}}
 }
 
-// addCertificates replaces the first op, in a tenth of the plans.
+// addCertificates replaces the first op, in a tenth of the plans. Later features may replace it in turn.
 func addCertificates(p *plan.Plan, r *plan.Roll) {
 	if len(p.Ops) > 0 && r.Ppm(100_000) {
 		p.Ops[0].Kind = doCertify

@@ -50,7 +50,7 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 	world.AimAtImports(p, r)
 }
 
-// isScarce says that few plans have such an operation, so it is not to be replaced.
+// isScarce says that few plans have such an operation, so imports and programs do not replace it.
 func isScarce(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
 
 // Imported people have the names of clients, or these few.

@@ -27,7 +27,8 @@ const (
 func erasureFaultTypes() []FaultType {
 	return []FaultType{
 		{plan.FaultSpec{Kind: purgesFail, Aim: someServer, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
-			w.serverOf(f).purgesFrom = w.now + time.Duration(f.For)
+			s := w.serverOf(f)
+			s.purgesFrom = max(s.purgesFrom, w.now+time.Duration(f.For))
 		}},
 		{plan.FaultSpec{Kind: yearAhead, Aim: theLeader, Shortest: time.Second, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
 			const year = 365 * check.Day
@@ -74,7 +75,7 @@ func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// dropMostFaults keeps a quarter of the faults, and those that bring an epilogue or other members.
+// dropMostFaults keeps a quarter of the faults, and all restores of a backup, rollbacks, new servers and passing days.
 func dropMostFaults(p *plan.Plan, r *plan.Roll) {
 	kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.AddServer, plan.DaysPass}
 	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0 })

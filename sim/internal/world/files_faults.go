@@ -20,7 +20,7 @@ import (
 const (
 	badCopies    plan.FaultKind = "bad-copies"    // some copies of a server rot or vanish
 	badFile      plan.FaultKind = "bad-file"      // all copies of one file do, or all but one
-	slowCopies   plan.FaultKind = "slow-copies"   // what a server fetches arrives only when the fault ends
+	slowCopies   plan.FaultKind = "slow-copies"   // what a server fetches from a peer arrives only when the fault ends
 	copyReturns  plan.FaultKind = "copy-returns"  // an operator puts the copies that a server has lost back into its folder
 	declareLost  plan.FaultKind = "declare-lost"  // an operator declares some file lost, whether it is or not
 	setBucket    plan.FaultKind = "set-bucket"    // one of two, or none
@@ -50,7 +50,8 @@ func fileFaultTypes() []FaultType {
 		{plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, aServer), Times: 2}, (*World).ruinCopies},
 		{plan.FaultSpec{Kind: badFile, Aim: after(coverage.FileSent, nobody)}, (*World).ruinFile},
 		{plan.FaultSpec{Kind: slowCopies, Aim: aServer, Shortest: time.Second, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
-			w.serverOf(f).fetchesFrom = w.now + time.Duration(f.For)
+			s := w.serverOf(f)
+			s.fetchesFrom = max(s.fetchesFrom, w.now+time.Duration(f.For))
 		}},
 		{plan.FaultSpec{Kind: copyReturns, Aim: after(badCopyFound, aServer)}, (*World).returnCopies},
 		{plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, nobody)}, func(w *World, f plan.Fault) {

@@ -77,7 +77,7 @@ func (w *World) Import(ws *chatmodel.Workspace) {
 	im.restart(0)
 }
 
-// settleImports demands that importers come to their end. Each then runs once more, which brings back what a restore has lost.
+// settleImports starts each importer again, which brings back what a restore has lost, and demands that it ends.
 func (w *World) settleImports() {
 	if len(w.importers) == 0 {
 		return
