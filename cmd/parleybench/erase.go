@@ -226,11 +226,7 @@ func poll(ctx context.Context, what string, holds func() bool) error {
 func (c *cluster) operate(ctx context.Context, cmd chat.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	result, err := realnet.Operate(ctx, c.replicas[0].dir, cmd)
-	if err == nil && result.Code != chat.OK {
-		err = errors.New(string(result.Code))
-	}
-	if err != nil {
+	if _, err := realnet.Operate(ctx, c.replicas[0].dir, cmd); err != nil {
 		return fmt.Errorf("%T: %w", cmd, err)
 	}
 	return nil

@@ -140,7 +140,15 @@ func parse(args []string, out io.Writer) (*options, error) {
 		}
 		o.password = strings.TrimRight(string(text), "\r\n")
 	}
-	return &o, o.check()
+	if o.table().run == nil || o.ramp {
+		return &o, o.check()
+	}
+	for _, point := range o.sweep().points { // each number of a LIST
+		if err := point.check(); err != nil {
+			return &o, err
+		}
+	}
+	return &o, nil
 }
 
 // define has the flags write into o, and into what it gives back.
@@ -197,7 +205,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.purgeAfter = []time.Duration{defaultPurgeAfter}
 	f.Func("purge-after", "with --erase or --retention: servers wait for `DURATION` before a purge, or one for each kind (default 2m)", o.setPurgeAfter)
 
-	o.list(f, &o.imports, "import", 0, 100_000_000, "with --start and --rate: print a table on importing a Slack export of `LIST` messages")
+	o.list(f, &o.imports, "import", 1, 100_000_000, "with --start and --rate: print a table on importing a Slack export of `LIST` messages")
 	f.StringVar(&o.parleyd, "parleyd", "", "with --import: the `PROGRAM` that imports (default: ./cmd/parleyd is built)")
 
 	f.DurationVar(&o.warmup, "warmup", time.Second, "how long to run before measuring")
@@ -273,7 +281,7 @@ func (o *options) check() error {
 		{o.erase != nil && o.messages == 0, "--erase: say how many, with --messages"},
 		{o.imports > 0 && (o.start == 0 || o.rate == 0), "--import needs --start and --rate"},
 		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
-		{o.workday && (o.start < 3 || o.people < 15), "people needs three servers and 15 people, or more"},
+		{o.workday && (o.start != 3 || o.people < 15), "people needs three servers, and 15 people or more"},
 		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
 		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},
 		{o.ramp && (!o.messagesOnly || o.rate != 0 || several > 0), "--ramp needs --messages-only, and takes no --rate and no LIST"},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"parley/cmd/parleybench/internal/day"
 	"parley/core/chat"
 )
 
@@ -275,9 +276,9 @@ func (p *page) write(in *team, due time.Duration) {
 			}
 		}
 	}
-	body := stamp(due) + strings.Repeat("word ", p.day.o.size/5)
+	body := day.Body(due, p.day.o.size)
 	p.locked(func() {
-		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`, in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body[:p.day.o.size])))
+		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`, in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body)))
 	})
 }
 

@@ -114,10 +114,7 @@ func (s *storm) startModerator() error {
 	t.done.Go(func() { p.moderate(promoted) })
 	defer close(promoted)
 	return s.await("an administrator", func() error { // the judge need not know who is one
-		r, err := realnet.Operate(s.ctx, s.servers[0].dir, chat.SetRole{Name: moderatorName, Admin: true})
-		if err == nil && r.Code != chat.OK {
-			err = fmt.Errorf("the promotion is refused with %s", r.Code)
-		}
+		_, err := realnet.Operate(s.ctx, s.servers[0].dir, chat.SetRole{Name: moderatorName, Admin: true})
 		return err
 	})
 }
