@@ -9,7 +9,8 @@ import (
 )
 
 // The kinds of OpRoom, with their arguments and results. A call names its conversation by To ("#ops", or "ada,bob" for a group) or
-// by its id, Room. Every answer has the id. The kinds from RoomEdit on also work in a direct conversation, where To is the partner.
+// by its id, Room. Every answer has the id, except a page that is read by name before the conversation's first message.
+// The kinds from RoomEdit on also work in a direct conversation, where To is the partner.
 const (
 	RoomCreate        = "create"         // Body, the topic → Seq of the notice
 	RoomCreatePrivate = "create-private" // the same
