@@ -17,7 +17,7 @@ type Conversation struct {
 	ID       chat.ConversationID
 	Name     string // the present one; empty: it is a direct conversation
 	Private  bool
-	Creator  *Account // against whom a room counts; nil: it is the cluster's, or its creator left below level Teams
+	Creator  *Account // against whom a room counts; nil: it is the cluster's, it was imported, or its creator left below level Teams
 	Messages []*Message
 	Members  []*Membership // present ones, by uid. A direct conversation keeps deleted accounts
 

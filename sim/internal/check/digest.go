@@ -122,7 +122,7 @@ func (k *Checks) unloadable(s *view.Server, restarted *replica.Machine) string {
 	return "\nif it were started again:" + k.rowDifference(inMemory, &again)
 }
 
-// equal: replicas that have applied the same are the same, and what the log comes to.
+// equal: replicas that have applied the same are the same.
 func (k *Checks) equal() {
 	standing := k.standing()
 	one := standing[0]

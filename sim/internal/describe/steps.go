@@ -214,8 +214,7 @@ func Note(n replica.Note) string {
 }
 
 // Closings say why a feed was closed.
-var // Closings say why a feed was closed.
-Closings = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged out", replica.TakenOver: "taken over",
+var Closings = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged out", replica.TakenOver: "taken over",
 	replica.AccountDeleted: "account deleted", replica.DeviceClosed: "device closed", replica.NoSession: "no session",
 	replica.Fenced: "fenced", replica.OtherHistory: "other history"}
 
@@ -234,7 +233,7 @@ func Remark(m *replica.PeerMessage) string {
 		return " (needs no more of this snapshot)"
 	case e != nil && e.Gone:
 		return " (they are compacted away)"
-	case m.Files != nil:
+	case m.Files != nil && len(m.Files.Lacks)+len(m.Files.Holds)+len(m.Files.Put) > 0:
 		return fmt.Sprintf(" (lacks %d, holds new %d, has put %d)", m.Files.Lacks, m.Files.Holds, m.Files.Put)
 	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
 		return " (was told to stand)"

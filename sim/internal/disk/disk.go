@@ -42,8 +42,8 @@ type Disk struct {
 	Trouble  Troubles
 	Freed    Freed // what it has deleted, and not purged
 
-	// lies makes the disk report saves that it does not keep, hasty makes it open without a sync, tidy makes it write when
-	// it is closed. No plan does that; it is there to show that the checkers would notice.
+	// Lies makes the disk report saves that it does not keep, Hasty makes it open without a sync, Tidy makes it write when
+	// it is closed. No seed draws that; it is there to show that the checkers would notice.
 	Lies, Hasty, Tidy bool
 }
 

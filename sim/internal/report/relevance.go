@@ -46,7 +46,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		switch kind := plan.FaultKind(f.Text); {
 		case c.Was != nil:
 			steps[f.Step] = true
-		case kind == plan.ClockJump || kind == plan.ClockFreeze: // nothing is decided by a wall clock
+		case kind == plan.ClockJump || kind == plan.ClockFreeze: // a wall clock decides little, such as the end of a join token
 		case c.endedLastLife(f, named):
 			steps[f.Step] = true
 		case aboutState:
@@ -131,7 +131,8 @@ func (c *Case) repeats() (lines []string) {
 	t := c.Tape
 	for i := range t.Facts {
 		f := &t.Facts[i]
-		routine := slices.Contains([]string{"heartbeat", "presence", "append", "append-reply", "read-index", "read-index-reply"}, f.Say.Kind)
+		routine := slices.Contains([]string{"heartbeat", "presence", "append", "append-reply", "read-index", "read-index-reply"}, f.Say.Kind) ||
+			f.Say.Kind == "files" && f.Text == ""
 		if f.Kind != tape.FactSent || routine || t.Steps[f.Step].At < c.Result.Failure.At-loopWindow {
 			continue
 		}

@@ -15,8 +15,7 @@ const (
 )
 
 // DeadlineNames are what failures and fleets call the deadlines.
-var // DeadlineNames are what failures and fleets call the deadlines.
-DeadlineNames = [Deadlines]string{"leader", "commit", "catch-up", "hand-over", "answers"}
+var DeadlineNames = [Deadlines]string{"leader", "commit", "catch-up", "hand-over", "answers"}
 
 // Heat says how near a run has come to each limit, in percent.
 type Heat [Deadlines]int

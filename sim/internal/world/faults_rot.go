@@ -58,7 +58,7 @@ func (w *World) rotAndRead(f plan.Fault) {
 	}
 	c, there := readers[r.UpTo(len(readers))], int(s.ID)-1
 	uid, n := l.Devices[c.dev.id].UID, 1+r.Next()%c.cursor
-	if l.Model.Level() >= chat.Teams && w.Roll("rot root", f.ID).UpTo(3) == 0 {
+	if !c.finished && l.Model.Level() >= chat.Teams && w.Roll("rot root", f.ID).UpTo(3) == 0 {
 		w.rotEditedRoot(c, f)
 		return
 	}
