@@ -69,6 +69,16 @@ func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	return min(index, s.stretches[i].last), s.stretches[i].sum
 }
 
+// LacksStretch reports whether it is certain that an entry does not lie in a stretch with this checksum. An entry before the
+// oldest stretch lies in none, unless the list is full: then its stretch may have been dropped.
+func (s *State) LacksStretch(index, sum uint64) bool {
+	entry, have := s.StretchAt(index)
+	if entry == 0 {
+		return len(s.stretches) < maxStretches
+	}
+	return entry != index || have != sum
+}
+
 func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
 
 var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true, Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}

@@ -31,10 +31,15 @@ func TestStretches(t *testing.T) {
 	}
 	equal(t, "an old entry of a clone", at(w.s.Clone(), first+1), [2]uint64{first + 1, first})
 	equal(t, "an entry that does not count", at(w.s, w.at.Index+5), [2]uint64{w.at.Index, w.at.Index})
+	equal(t, "lacks an entry of its own", w.s.LacksStretch(first+1, first), false)
+	equal(t, "lacks one with another checksum", w.s.LacksStretch(first+1, first+1), true)
+	equal(t, "lacks one after the last stretch", w.s.LacksStretch(w.at.Index+1, w.at.Index), true)
+	equal(t, "lacks one before the first stretch", w.s.LacksStretch(first-1, first), true)
 	for term := range uint64(maxStretches) {
 		w.s.Pass(w.next(), 3+term, 1)
 	}
 	w.settled()
 	equal(t, "an entry before all that are kept", at(w.s, first), [2]uint64{})
+	equal(t, "lacks one of a dropped stretch", w.s.LacksStretch(first, first), false)
 	equal(t, "stretches", len(w.s.stretches), maxStretches)
 }

@@ -94,7 +94,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	case inLog && c.entry != 0:
 		return anchorLost
 	}
-	if entry, sum := m.chat.StretchAt(a.Index - c.back); c.stretch != 0 && entry != 0 && (entry != a.Index-c.back || sum != c.stretch) {
+	if c.stretch != 0 && m.chat.LacksStretch(a.Index-c.back, c.stretch) {
 		return anchorLost
 	}
 	return anchorHolds
