@@ -39,8 +39,8 @@ const (
 	// testCallWaits is how long a test notification waits for its push service.
 	testCallWaits = 3 * time.Second
 
-	// importWaits is how long a batch of an import waits for a sweep, or behind other batches, before it is told to ask again.
-	importWaits = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+	// relayWaits is how long a server offers the leader what came without a device, before the caller is told to ask again.
+	relayWaits = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 	// latencyEvery is how often the checker looks. Whatever may be over sooner leaves a time behind: view.World.LinkClear,
 	// view.Server.Troubled.
@@ -58,8 +58,12 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 		limit += fileCallWaits
 	case replica.TryNotify:
 		limit += testCallWaits
-	case replica.ImportMessages:
-		limit += importWaits
+	case replica.ImportMessages: // it waits for a sweep, or behind other batches
+		limit += relayWaits
+	case replica.Post, replica.Operate:
+		if w.Plan().Knobs.MaxUncommitted != 0 { // each offer may find the leader's log full
+			limit += relayWaits
+		}
 	}
 	if c.Query != nil {
 		limit += time.Duration(2*w.Clients()) * 4 * timing.LongestRead
