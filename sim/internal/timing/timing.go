@@ -20,6 +20,11 @@ const (
 // PreferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.
 const PreferWithin = 2 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 
+// ExportPause is how long a replica waits after a failed snapshot, by the slowest clock. See putOff in core/replica/courier.go.
+func ExportPause(earlierFailures int) time.Duration {
+	return (ResendChunks << min(earlierFailures, 6)) * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
+}
+
 // MaxDriftPpm is the worst monotonic clock there is.
 const MaxDriftPpm = 50_000
 

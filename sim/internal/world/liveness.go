@@ -159,6 +159,7 @@ func (w *World) await(kind result.Deadline, debt func() string) {
 		if now := w.progress(kind, goal); now > had {
 			since, had = w.now, now
 		}
+		since = max(since, w.lastExportPause())
 		if kind == result.LeaderDeadline {
 			since = max(since, w.living.haunted)
 		}
@@ -293,6 +294,9 @@ func (w *World) abreast(i raft.Index) bool {
 func (w *World) catchesUp(s *Server) {
 	l := w.living
 	d := &l.applied[s.ID]
+	if paused := w.lastExportPause(); paused > l.began {
+		d.since = max(d.since, paused)
+	}
 	open := d.open(s.Status.Applied, raft.Index(len(w.Checks.Log)), w.now)
 	if open > l.limits.catchUp {
 		if why := w.lastCopyOutside(s.Status.Applied + 1); why != "" {

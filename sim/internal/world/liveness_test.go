@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/slow"
+	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
@@ -254,5 +255,42 @@ func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
 	w.trial(&plan.Liveness{For: plan.Span(time.Second), Exiles: []plan.Exile{{On: plan.TheLeader, How: plan.Down}}})
 	if w.failure != nil || w.now < died+owed {
 		t.Errorf("%v; %v after its death, and a leader is owed within %v", w.failure, w.now-died, owed)
+	}
+}
+
+// A sender waits longer after each snapshot that was refused. Healing does not end that pause.
+func TestCatchingUpWaitsForTheSendersPause(t *testing.T) {
+	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
+	lead, behind := w.leader(), follower(w)
+	w.kill(behind, 1500*time.Millisecond)
+	refused := w.runUntil(time.Minute, func() bool {
+		lead.Disk.Trouble.Spoiled = true
+		return w.stats.Marks[coverage.SnapshotSpoiled] == 5
+	})
+	lead.Disk.Trouble.Spoiled = false
+	if !refused {
+		t.Fatalf("fewer than 5 snapshots were spoiled: %v", w.failure)
+	}
+	missed := lead.Status.Applied
+	w.trial(&plan.Liveness{For: plan.Span(10 * time.Second)})
+	if w.failure != nil || behind.Status.Applied < missed {
+		t.Errorf("%v; the follower has applied %d of %d entries", w.failure, behind.Status.Applied, missed)
+	}
+}
+
+func TestSnapshotsThatFailAfterHealingExcuseNothing(t *testing.T) {
+	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
+	lead := w.leader()
+	var spoilExports func()
+	spoilExports = func() {
+		lead.Disk.Trouble.Spoiled = true
+		w.After(time.Millisecond, "spoil", 0, spoilExports)
+	}
+	spoilExports()
+	w.kill(follower(w), 1500*time.Millisecond)
+	w.run(w.now + 2*time.Second)
+	w.trial(&plan.Liveness{For: plan.Span(20 * time.Second)})
+	if w.failure == nil || !strings.Contains(w.failure.Error(), "catch-up") {
+		t.Errorf("got %v, want a failure to catch up", w.failure)
 	}
 }

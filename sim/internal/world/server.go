@@ -25,6 +25,7 @@ type Server struct {
 	view    *raft.Members // the newest committed configuration that its shell knows; nil: it has not joined
 	was     raft.Status   // before the last step
 	contact keptContact
+	exports exportPause
 
 	frozen    time.Duration   // since when the clock stands still; 0: it does not
 	inbox     []replica.Input // what arrived during a pause
@@ -104,7 +105,7 @@ func (s *Server) start() {
 	w.MarkIf(machine.Status().Mending != "", coverage.EntriesMissed, s.Name)
 	s.Machine = machine
 	s.Up, s.Paused, s.frozen, s.leaving, s.inbox, s.conns = true, false, 0, false, nil, nil
-	s.passwords, s.spools = map[call]passwords{}, map[uint64]*replica.Held{}
+	s.passwords, s.spools, s.exports = map[call]passwords{}, map[uint64]*replica.Held{}, exportPause{}
 	s.born, s.untold, s.midway = w.now, false, nil
 	s.Status, s.FirstCommit = replica.Status{}, 0
 	s.tickAt = noTick
@@ -252,6 +253,7 @@ func (s *Server) observe(step view.Step) {
 	w.Checks.Stepped(step)
 	w.history.operated(w.Checks.TakeOperatorCommands())
 	w.followConfigs(w.Checks.Configs[known-1:])
+	s.followExports(step.In)
 	w.lively(s, step.In)
 	w.steppedOwn(s, step.In)
 	w.watchDigests(s, step.In)
