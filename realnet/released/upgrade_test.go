@@ -6,6 +6,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -156,28 +157,32 @@ func (s *servers) upgrade(old binaries, work func()) {
 	}
 }
 
-// lead stops leaders and starts them again, until one of the given version leads. If no server has it, nothing happens.
+// lead changes leaders until one of the given version leads. If no server has it, nothing happens.
+// A leader that is stopped hands over to the lowest server that has caught up, so n3 has to be named.
 func (s *servers) lead(version binaries, versions []binaries) {
 	s.t.Helper()
-	for i := 0; i < 20; i++ {
-		present := false
-		leader := s.leader(today)
-		for j, v := range versions {
-			if present = present || v == version; v == version && leader == fmt.Sprint("n", j+1) {
-				return
-			}
-		}
-		if !present {
-			return
-		}
-		var n int
-		fmt.Sscanf(leader, "n%d", &n)
-		if code := s.end(n-1, syscall.SIGTERM); code != 0 {
-			s.t.Errorf("%s ends with exit code %d", leader, code)
-		}
-		s.start(n-1, versions[n-1])
+	if !slices.Contains(versions, version) {
+		return
 	}
-	s.t.Fatalf("no server of %s comes to lead", version)
+	names := []string{"n1", "n2", "n3"}
+	lowest := names[slices.Index(versions, version)]
+	realnettest.Until(s.t, fmt.Sprint("a leader built in ", version), func() bool {
+		leader := slices.Index(names, s.leader(today))
+		switch {
+		case versions[leader] == version:
+			return true
+		case lowest == "n3":
+			if r := finish(s.t, today.parleyd("lead", lowest, "--data", s.dirs[leader])); r.code != 0 {
+				s.t.Log(r.errors) // a server of 0.1 takes over, but cannot confirm it
+			}
+		default:
+			if code := s.end(leader, syscall.SIGTERM); code != 0 {
+				s.t.Errorf("%s ends with exit code %d", names[leader], code)
+			}
+			s.start(leader, versions[leader])
+		}
+		return false
+	})
 }
 
 // talker is somebody who sends one message after the other, each when the one before is acknowledged.
