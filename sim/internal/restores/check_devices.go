@@ -279,10 +279,11 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 			k.seen = point{}
 		}
 	}
+	// Refusals count, too: a device cannot tell a late one of a lost history from the news of another rollback.
+	if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
+		k.strayed = k.strayed || d.sent.partings == d.partings
+	}
 	if r.Code != string(replica.WrongEpoch) {
-		if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
-			k.strayed = k.strayed || d.sent.partings == d.partings
-		}
 		return
 	}
 	d.refusedBy = st.from
