@@ -10,12 +10,16 @@ type ask struct {
 	id       uint64
 	query    []byte
 	deadline time.Duration
-	attempts []uint64 // the last few
+	attempts []uint64 // the last maxReadAttempts
 	due      bool
 	probe    bool          // asks which number is free: behind.go
 	hold     time.Duration // not sent before
 	at       time.Duration // of the newest attempt
 }
+
+// maxReadAttempts is how many attempts of a read are remembered. It is enough for minutes: a busy server answers the oldest
+// first, and meanwhile each server that is down uses one up in every round.
+const maxReadAttempts = 1024
 
 func (a *ask) flying() bool { return !a.due }
 
@@ -59,7 +63,7 @@ func (c *Client) dispatchAsks(out *ClientOutput) {
 			continue
 		}
 		c.route.attempt++
-		if len(a.attempts) == maxOpen {
+		if len(a.attempts) == maxReadAttempts {
 			a.attempts = slices.Delete(a.attempts, 0, 1)
 		}
 		a.attempts = append(a.attempts, c.route.attempt)

@@ -549,6 +549,20 @@ func TestSlowReadsAreRepeatedLess(t *testing.T) {
 	r.pass(time.Second, "send s2 0:; s1 lost, trying [2 0]")
 }
 
+// A server that is far behind with its reads answers only old attempts. If those did not count, the read would never end.
+func TestReadTakesTheAnswerToAnOldAttempt(t *testing.T) {
+	r := newRig(t, ClientRecovered{}, nil)
+	r.do(Ask{ID: 1})
+	first := r.answer(0, Applied, "")
+	for len(r.sent) < 200 {
+		r.now = r.c.Deadline()
+		r.do(Tick{})
+	}
+	if got := r.do(first); !strings.HasPrefix(got, "done 1:") {
+		t.Errorf("the read goes on: %q", got)
+	}
+}
+
 // The person in front is told once: who is lost and who is tried, that nobody is left, who is back.
 func TestNotes(t *testing.T) {
 	r := newRig(t, ClientRecovered{}, nil)
