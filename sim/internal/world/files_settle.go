@@ -117,8 +117,11 @@ func (w *World) filesWork() {
 	w.mustAnswer(r, replica.Call{Device: d.ID, Token: d.Token, Query: q}, func(_ *Server, a *replica.Reply) bool { return a.Class == session.Applied || refused(a) })
 }
 
-// mustAnswer repeats a call at one healthy member until it has an answer that is final. The member has a minute, and another
-// as long as it gains on the log: it cannot answer before it has caught up, and some worlds send one entry at a time.
+// leastGain is by how many entries a server's lag must shrink in a minute to count as catching up.
+const leastGain = 100
+
+// mustAnswer repeats a call at one healthy member until it has an answer that is final. The member has a minute. A minute in which it
+// catches up does not count: it cannot answer yet, and some worlds send one entry at a time.
 func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
 	s := w.working()[r.UpTo(len(w.working()))]
 	over, last := false, "none"
@@ -133,7 +136,7 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	ended := func() bool { ask(); return over || s.Halted != "" || w.atlas.excused() }
 	lag := func() int { return len(w.Checks.Log) - int(s.Status.Applied) }
 	for before := lag(); !w.runUntil(time.Minute, ended); before = lag() {
-		if lag() >= before {
+		if before-lag() < leastGain {
 			w.fail("files", "n%d does not finish an upload or a download in a minute, with %s\nit is to %s, and its last answer was: %s",
 				s.ID, w.wrong(), describe.Query(call.Query), last)
 			return
