@@ -291,6 +291,7 @@ func (c *Client) resume() {
 		c.part(c.foreign)
 	} else if c.stopped == otherHistory {
 		c.enter(c.foreign)
+		c.parted = c.route.attempt
 	}
 	c.stopped, c.ahead = "", 0
 	for i := range c.numbers {

@@ -17,8 +17,8 @@ type ask struct {
 	at       time.Duration // of the newest attempt
 }
 
-// maxReadAttempts is how many attempts of a read are remembered. It is enough for minutes: a busy server answers the oldest
-// first, and meanwhile each server that is down uses one up in every round.
+// maxReadAttempts is how many attempts of a read are remembered. A busy server answers the oldest first, and meanwhile
+// the client tries all others, several a second if they are down. At that rate, this is enough for minutes.
 const maxReadAttempts = 1024
 
 func (a *ask) flying() bool { return !a.due }

@@ -239,3 +239,22 @@ func TestResumeLeavesSettledNumbers(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A restored cluster refuses a command and a read. If the second refusal comes after Resume, it is no news of a rollback.
+func TestLateRefusalAfterResume(t *testing.T) {
+	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4}, func(*ClientConfig) {})
+	restored := func(r *Reply) { r.Pos = Pos{2, 30} }
+	r.do(quick(1, "a"))
+	r.do(Ask{ID: 2})
+	late := r.answer(0, NotApplied, otherHistory, restored)
+	r.do(r.answer(5, NotApplied, otherHistory, restored))
+	r.do(Resume{})
+	if r.do(late); r.c.Stopped() != "" {
+		t.Fatalf("the client stops again, with %s", r.c.Stopped())
+	}
+	r.now = r.c.Deadline()
+	r.do(Tick{})
+	if got := r.do(r.answer(0, Applied, "", restored)); !strings.HasPrefix(got, "done 2:") {
+		t.Errorf("the read goes on: %q", got)
+	}
+}
