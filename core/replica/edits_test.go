@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,28 +88,48 @@ func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 	want(t, "replies", len(a.replies), 0)
 }
 
-// A read of edits that began below level Teams has not asked for removals. If one comes meanwhile, the read is repeated.
-func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
-	a, ada, bob := inRoom(t, nil)
-	seq := a.apply(bob, toOps("rude")).Seq
-	a.apply(bob, chat.Edit{In: ops, Seq: seq, Body: "ruder"})
-	a.settle()
+// readUpTo begins to read the first three messages of the room, and stops when the store is asked for rows of a table.
+func (a *alone) readUpTo(p *person, table string) (finish func() []chat.Message) {
 	held := new([]replica.Fetch)
 	a.held = held
-	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: ops.Name}}}})
-	for (*held)[0].Ranges[0].Table != chat.EditRange(0, 0, 0).Table {
+	a.step(replica.Calls{List: []replica.Call{{Conn: 7, ID: 99, Device: p.dev, Token: p.tok, Query: replica.History{With: ops.Name, Limit: 3}}}})
+	for !slices.ContainsFunc((*held)[0].Ranges, func(r row.Range) bool { return r.Table.Name == table }) {
 		a.held = nil
 		answer := a.perform(&replica.Output{Fetches: *held})[0]
 		*held, a.held = nil, held
 		a.step(answer)
 	}
 	a.held = nil
+	return func() []chat.Message {
+		a.held = held
+		a.answerHeld()
+		return a.answered(7, 99).Thread.Messages
+	}
+}
+
+// A read of edits that began below level Teams has not asked for removals. If one comes meanwhile, the read is repeated.
+func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
+	a, ada, bob := inRoom(t, nil)
+	seq := a.apply(bob, toOps("rude")).Seq
+	a.apply(bob, chat.Edit{In: ops, Seq: seq, Body: "ruder"})
+	a.settle()
+	finish := a.readUpTo(ada, "edit")
 	a.upgrade()
 	a.apply(ada, chat.RemoveMessage{In: ops, Seq: seq})
-	a.held = held
-	a.answerHeld()
-	messages := a.answered(7, 99).Thread.Messages
+	messages := finish()
 	want(t, "removed by", messages[len(messages)-1].RemovedBy, "ada")
+}
+
+// An erasure moves a page that is being read to a later position. The page must then show the conversation's first edit, too.
+func TestFirstEditAndAnErasureDuringARead(t *testing.T) {
+	a, ada, bob, _ := withAdmin(t)
+	seq := a.apply(ada, toOps("first")).Seq
+	a.apply(bob, toOps("of bob"), chat.React{In: ops, Seq: seq, Emoji: "👍"})
+	a.settle()
+	finish := a.readUpTo(ada, "activity")
+	a.apply(ada, chat.Edit{In: ops, Seq: seq, Body: "second"})
+	a.apply(bob, chat.DeleteAccount{Erase: true})
+	a.wantBodies(finish(), "created the room|second|")
 }
 
 // Whom a root names follows its thread, on all replicas. So a leader that has lost the root's edit stops, and proposes no reply.

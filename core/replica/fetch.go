@@ -42,6 +42,7 @@ type fetch struct {
 	// A third step gets their edits and activities, if there can be any.
 	editing        bool
 	edits          edits
+	withEdits      bool                  // they were asked for
 	withRemovals   bool                  // they were asked for, which takes level Teams
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
@@ -247,8 +248,9 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	r, t := *f.reply, *f.reply.Thread
 	r.Thread, t.Messages = &t, make([]chat.Message, len(rows))
-	lacksActivities := !f.withActivities && m.chat.HasActivity(id)          // the conversation has got its first one meanwhile
-	if f.edits.after(r.Pos) && (lacksActivities || !m.updatePage(&f, &r)) { // the text of that position is gone: read again
+	// The conversation may have got its first edit or activity meanwhile.
+	incomplete := !f.withEdits && m.chat.HasEdits(id) || !f.withActivities && m.chat.HasActivity(id)
+	if f.edits.after(r.Pos) && (incomplete || !m.updatePage(&f, &r)) { // the text of that position is gone: read again
 		m.await(f.call)
 		return
 	}
