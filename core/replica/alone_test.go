@@ -41,6 +41,9 @@ type alone struct {
 	answers int // bytes: Config.AnswerBytes
 	share   int // Config.Share
 
+	slowRows bool          // a save with rows is not done for now …
+	unsaved  *replica.Save // … but kept
+
 	attached []replica.Attached
 	acked    []ackTo
 	files    folders
@@ -114,7 +117,9 @@ func (a *alone) perform(out *replica.Output) (answers []replica.Input) {
 	a.closed = append(a.closed, out.Closings...)
 	a.cuts = append(a.cuts, out.Cuts...)
 	answers = a.push.do(a.now, out)
-	if out.Save != nil {
+	if out.Save != nil && a.slowRows && len(out.Save.Effects) > 0 {
+		a.unsaved = out.Save
+	} else if out.Save != nil {
 		a.saves++
 		if out.Save.Release {
 			a.let++

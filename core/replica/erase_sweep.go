@@ -111,6 +111,8 @@ func (m *Machine) pieceFetched(ranges []row.Range, answer Rows, out *Output) {
 	var err error
 	if m.chat.Outdated(p) {
 		w.rest(m.now)
+	} else if step := m.overlay.shortenedAt(ranges, answer); step != 0 {
+		w.entry = step // an earlier step is not stored yet: the piece is read again once it is
 	} else if w.unplaced() < p.From {
 		err = m.stepFor(ranges, answer, out)
 	} else if stored, bad := chat.PlacesOf(m.overlay.merge(ranges[0], answer.Index, answer.Sets[0]), p.Conversation, p.From, w.unplaced()); bad != nil {

@@ -204,6 +204,26 @@ func TestSweepOfAMessageWithManyEdits(t *testing.T) {
 	a.wantRows(noMessageRows)
 }
 
+// A new leader's store can still have the references that the last step has deleted. They do not hide those behind them.
+func TestSweepGoesOnBeforeTheLastStepIsStored(t *testing.T) {
+	a, ada, _, cat := withAdmin(t)
+	var id chat.ConversationID
+	for range 35 { // two pieces
+		id = a.apply(ada, toOps("@bob"), toOps("x")).Conversation
+	}
+	a.held = new([]replica.Fetch)
+	a.apply(cat, chat.DeleteRoom{Room: id, Name: ops.Name})
+	a.wait(time.Second)
+	a.slowRows = true
+	a.answerHeld()
+	a.site.Crash()
+	a.unsaved = nil
+	a.open()
+	a.slowRows = false
+	a.step(a.perform(&replica.Output{Save: a.unsaved})[0])
+	a.wantRows(noMessageRows)
+}
+
 // A sweep reads fewer messages at a time if they are long, also if only their edits are.
 func TestSweepOfLongEditsReadsSmallPieces(t *testing.T) {
 	a, ada, _, cat := withAdmin(t)

@@ -62,7 +62,7 @@ func (o *overlay) find(r row.Range, index raft.Index) (row.Row, bool) {
 	return row.Row{}, false
 }
 
-// merge brings rows, which a view at index at gave for r, up to the present.
+// merge brings rows, which a view at index at gave for r, up to the present. A range with a limit can come out short: see shortenedAt.
 func (o *overlay) merge(r row.Range, at raft.Index, rows []row.Row) []row.Row {
 	invariant(at >= o.floor, "view at %d, overlay begins after %d", at, o.floor)
 	changed := false
@@ -93,6 +93,23 @@ func (o *overlay) merge(r row.Range, at raft.Index, rows []row.Row) []row.Row {
 		rows = rows[:r.Limit]
 	}
 	return rows
+}
+
+// shortenedAt gives the last entry that deletes from a range which the store has answered only up to its limit, or 0 if there is none.
+// merge cannot fill such a range up again, so its result looks as if no more rows followed.
+func (o *overlay) shortenedAt(ranges []row.Range, answer Rows) (last raft.Index) {
+	for i, r := range ranges {
+		if r.Limit == 0 || len(answer.Sets[i]) < r.Limit {
+			continue
+		}
+		deletes := func(f row.Effect) bool { return f.Op == row.Delete && f.Row.Table == r.Table && within(r, f.Row) }
+		for _, e := range o.entries {
+			if e.index > max(answer.Index, last) && slices.ContainsFunc(e.effects, deletes) {
+				last = e.index
+			}
+		}
+	}
+	return last
 }
 
 func change(rows []row.Row, f row.Effect) []row.Row {
