@@ -63,6 +63,10 @@ func (m *Machine) knows() uint8 { return chat.NewestLevel - m.cfg.Older }
 // input log must give what it gave then: whatever would differ asks here first.
 func (m *Machine) modern() bool { return m.levels.known != nil }
 
+// knowsTeams says that this program knows level Teams, whichever level is in force. It is false in the input logs of older
+// programs, which must give what they gave then.
+func (m *Machine) knowsTeams() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Teams }
+
 // mayOpen refuses data of a later version, before anything is done with it.
 func (m *Machine) mayOpen(rec *Recovered) error {
 	level := chat.StoredLevel(rec.Hot)
@@ -182,6 +186,10 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 			m.refuseBelow(level, c, out)
 		}
 		return m.leads() && m.ready
+	}
+	if c.Command != nil && m.role.Leader == 0 && m.knowsTeams() {
+		// This server may be cut off, and the level in force elsewhere. The command waits for a leader like any other, or is sent away.
+		return false
 	}
 	if why := m.whoIsBehind(level); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)

@@ -149,6 +149,46 @@ func TestTheLeaderSaysWhoseLevelIsMissing(t *testing.T) {
 	}
 }
 
+// A server without a leader cannot raise a level, so it sends the client away. In an input log of 0.2 it answers as that version does.
+func TestCutOffServerSendsAwayACommandThatNeedsALevel(t *testing.T) {
+	for _, tt := range []struct {
+		own, others uint8 // the levels that it knows, and that it has last heard from them
+		code        replica.Code
+	}{
+		{chat.NewestLevel, chat.NewestLevel, replica.Unavailable},
+		{chat.NewestLevel, chat.FirstLevel, replica.Unavailable},
+		{chat.Rooms, chat.Rooms, replica.Busy},
+	} {
+		c := newTrio(t, 0)
+		people := c.signup(2)
+		for id := range raft.ID(3) {
+			c.tell(id+1, tt.others)
+		}
+		at := (people.leader + 1) % 3
+		c.tell(raft.ID(at+1), tt.own)
+		cutOff := c.machines[at]
+		var codes []string
+		secondsLater := func(in replica.Input) {
+			var out replica.Output
+			c.now += 5 * time.Second
+			cutOff.Step(c.now, in, &out)
+			for _, r := range out.Replies {
+				codes = append(codes, r.Code)
+			}
+		}
+		for cutOff.Status().Raft.Role.Leader != 0 {
+			secondsLater(replica.Tick{})
+		}
+		call := people.calls[0]
+		call.ID, call.DSeq, call.Through, call.Command = 2, 2, 1, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}
+		secondsLater(replica.Calls{List: []replica.Call{call}})
+		secondsLater(replica.Tick{})
+		if len(codes) != 1 || codes[0] != string(tt.code) {
+			t.Errorf("%+v: the answers are %v", tt, codes)
+		}
+	}
+}
+
 // log gives the commands in the log of one of them.
 func (c *trio) log(at int) (list []raft.Entry) {
 	entries, _ := c.machines[at].Raft().Entries(1, 1<<30)

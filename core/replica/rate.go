@@ -43,10 +43,6 @@ const marksPerSend = 4
 // them does not wait, and a flood still gets only the rate.
 const markedAtOnce = 5000
 
-// limitsAccounts says that this program has the limits of level Teams, whichever level is in force. It is false in the input logs
-// of older programs, which must give what they gave then.
-func (m *Machine) limitsAccounts() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Teams }
-
 // rateSend says how long a command must wait for its chat.Rate; 0 lets it pass.
 func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	set := m.chat.Settings()
@@ -62,7 +58,7 @@ func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	burst := set.SendBurst
-	if kind == reading && m.limitsAccounts() {
+	if kind == reading && m.knowsTeams() {
 		burst += min(m.chat.ConversationCount(uid), markedAtOnce)
 	}
 	return m.door.spend(now, usage{uid, kind}, time.Second/time.Duration(times*set.SendPerSec), times*burst)
@@ -103,7 +99,7 @@ func (m *Machine) tooManyLogins(now time.Duration, c *Call, out *Output) bool {
 // countContact counts a first contact that the log has decided. Only a login that succeeded counts against its account, so
 // nobody without the password can lock it out.
 func (m *Machine) countContact(origin string, cmd chat.Command, r *Reply) {
-	if origin == "" || !m.limitsAccounts() || m.chat.Settings().SendPerSec == 0 {
+	if origin == "" || !m.knowsTeams() || m.chat.Settings().SendPerSec == 0 {
 		return
 	}
 	if _, login := cmd.(chat.Login); login && r.Code == "" {
