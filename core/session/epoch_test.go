@@ -196,6 +196,26 @@ func TestLoginPassesCommandsThatWereTurnedAway(t *testing.T) {
 	}
 }
 
+// The commands between one that was turned away and the login leave a window at a time.
+func TestCommandsBeforeALoginKeepToTheWindow(t *testing.T) {
+	rec := ClientRecovered{NextDSeq: 11, Through: 4}
+	for dseq := uint64(5); dseq <= 10; dseq++ {
+		rec.Lines = append(rec.Lines, Line{DSeq: dseq, Command: []byte("a")})
+	}
+	r := newRig(t, rec, func(cfg *ClientConfig) { cfg.Window = 2 })
+	r.do(Tick{})
+	r.do(r.answer(5, Rejected, fenced))
+	login := quick(1, "login")
+	login.Ahead, login.Alone = true, true
+	r.do(login)
+	for dseq := uint64(6); dseq <= 10; dseq++ {
+		r.do(r.answer(dseq, NotApplied, string(NoSession))) // the rig checks the window after each step
+	}
+	if n := &r.c.numbers[r.c.find(11)]; !n.sent {
+		t.Error("the login has not left")
+	}
+}
+
 // An attempt that left before the device saw anything lost may still run after the crossing. So its command keeps its number, and
 // Voids take the numbers before it. Under a lower number it could run twice.
 func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {

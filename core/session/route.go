@@ -47,7 +47,7 @@ func (c *Client) dispatch(out *ClientOutput) {
 			continue
 		}
 		lone := n.Alone || n.First || n.fresh && !c.current
-		if n.DSeq > limit || lone && before > 0 || n.asleep || c.holds(n) || !n.stored() {
+		if n.DSeq > limit || before == c.cfg.Window || lone && before > 0 || n.asleep || c.holds(n) || !n.stored() {
 			return
 		}
 		if n.due {
