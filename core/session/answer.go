@@ -363,6 +363,7 @@ func (c *Client) void(in Void, out *ClientOutput) {
 		return
 	}
 	n := &c.numbers[i]
+	c.wakeVoids(i)
 	n.void = in.ID
 	n.burn(c.route.attempt)
 }
@@ -391,4 +392,14 @@ func (c *Client) retry(in Retry, out *ClientOutput) {
 		return
 	}
 	n.due, n.asleep = n.due || n.asleep, false
+	c.wakeVoids(i)
+}
+
+// wakeVoids lets the held Voids before a place leave, because the number there cannot pass them.
+func (c *Client) wakeVoids(before int) {
+	for i := range before {
+		if n := &c.numbers[i]; n.Void {
+			n.asleep = false
+		}
+	}
 }

@@ -119,3 +119,16 @@ func TestManyAttempts(t *testing.T) {
 		t.Errorf("told %+v", o)
 	}
 }
+
+// Nobody can ask after a Void. So one that is held leaves with the command behind it.
+func TestHeldVoidDoesNotBlockRetryOrVoid(t *testing.T) {
+	rec := ClientRecovered{NextDSeq: 4, Through: 1, Lines: []Line{{DSeq: 2, Void: true, Command: []byte("void")}, {DSeq: 3, Command: []byte("a")}}}
+	for want, in := range map[string]ClientInput{
+		"send s0 2:void; send s0 3:a":    Retry{ID: 1, DSeq: 3},
+		"send s0 2:void; send s0 3:void": Void{ID: 1, DSeq: 3},
+	} {
+		r := newRig(t, rec, func(cfg *ClientConfig) { cfg.Hold = true })
+		r.want(Tick{}, "")
+		r.want(in, want)
+	}
+}

@@ -100,7 +100,8 @@ func (c *Client) replace(place int) {
 // spareFailed tells of an outage once the spare servers have failed, too. The machine knows only of places.
 func (c *Client) spareFailed() {
 	if c.untried == 1 {
-		c.note(&session.ClientNote{Kind: session.NoMajority, Kept: len(c.machine.Outbox())})
+		kept := slices.DeleteFunc(c.machine.Outbox(), func(line session.Line) bool { return line.Void })
+		c.note(&session.ClientNote{Kind: session.NoMajority, Kept: len(kept)})
 	}
 	c.untried = max(c.untried-1, 0)
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/event"
@@ -84,14 +85,14 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 	s.ShowDone(receipt, line)
 }
 
+// Unanswered lists the user's commands that have no answer. Read marks and numbers that are given up are left out.
+func (s *Session) Unanswered() []client.PendingLine {
+	return slices.DeleteFunc(s.Link.Pending(), func(line client.PendingLine) bool { return line.Void || IsReadMark(line) })
+}
+
 // Stopped is why a wait for the cluster ended.
 func (s *Session) Stopped(ctx context.Context) error {
-	u := &app.Unsettled{Cause: ctx.Err()}
-	for _, line := range s.Link.Pending() {
-		if !line.Void && !IsReadMark(line) {
-			u.Lines = append(u.Lines, line)
-		}
-	}
+	u := &app.Unsettled{Cause: ctx.Err(), Lines: s.Unanswered()}
 	if len(u.Lines) == 0 {
 		return u.Cause
 	}

@@ -511,7 +511,7 @@ func (m *shell) leftOver() int {
 	if m.Link == nil || m.dialogue.mode == busy { // busy: another goroutine has the link
 		return 0
 	}
-	return len(slices.DeleteFunc(m.Link.Pending(), cluster.IsReadMark))
+	return len(m.Unanswered())
 }
 
 // learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
