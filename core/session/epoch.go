@@ -13,6 +13,7 @@ import (
 //  2. Pending numbers below that one were decided before the two histories parted. They are asked after as they are.
 //  3. The others are numbered anew from there. One Save has their new lines and the new position. An outbox is thus wholly of one
 //     history, and no crash makes a command run under two numbers. One that may still run as it was sent keeps its number.
+//     After a rollback, Voids take the numbers of lost commands that may still run.
 //     The same Save gives up commands that are bound to their history: "remove message 12" would hit another message there.
 //
 // A cluster that does not know the device may be an unrelated one. It gets the requests as they are, and refuses or replays
@@ -172,8 +173,13 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 }
 
 // renumber moves the numbers that the cluster has not decided to free and those behind it. What was answered in the
-// old history is dropped: it is lost.
+// old history is dropped: it is lost. After a rollback, a repeat of such a command may still be on its way, with an anchor that
+// holds. So a Void takes its number. Only the first MaxAhead numbers can have such repeats.
 func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
+	safe := free // the first number that no such repeat can take
+	if rollback {
+		safe = min(c.next, free+MaxAhead)
+	}
 	old, ahead := c.numbers, c.ahead
 	c.numbers, c.next, c.ahead = nil, free, min(ahead, free-1)
 	for _, n := range old {
@@ -184,12 +190,13 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 			if n.settled {
 				continue
 			}
+			c.voidUpTo(min(n.DSeq, safe), n.persist)
 			mayRun := c.keepNumber(&n, free, rollback)
 			if bound := c.cfg.BoundToHistory; bound != nil && bound(n.Command) {
 				if c.outdate(&n, mayRun); !mayRun {
 					continue
 				}
-				n = c.voidInPlaceOf(&n, n.DSeq)
+				n = c.newVoid(n.DSeq, n.persist)
 			}
 			if n.DSeq <= ahead {
 				c.ahead = c.next
@@ -200,6 +207,7 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 		}
 		c.numbers = append(c.numbers, n)
 	}
+	c.voidUpTo(safe, true)
 }
 
 // keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the same epoch
@@ -210,15 +218,20 @@ func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool { return a.pos.Epoch == c.pos.Epoch && a.floor < free }) {
 		return false
 	}
-	for ; c.next < n.DSeq; c.next++ {
-		c.numbers = append(c.numbers, c.voidInPlaceOf(n, c.next))
-	}
+	c.voidUpTo(n.DSeq, n.persist)
 	return true
 }
 
-// voidInPlaceOf makes a Void that is stored if n is.
-func (c *Client) voidInPlaceOf(n *number, dseq uint64) number {
-	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: n.persist, dirty: n.persist, maybe: true}
+// voidUpTo gives Voids the free numbers below end.
+func (c *Client) voidUpTo(end uint64, stored bool) {
+	for ; c.next < end; c.next++ {
+		c.numbers = append(c.numbers, c.newVoid(c.next, stored))
+	}
+}
+
+// newVoid makes a Void for a number that another command may have taken.
+func (c *Client) newVoid(dseq uint64, stored bool) number {
+	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: stored, dirty: stored, maybe: true}
 }
 
 // outdate says that a command is given up, once the outbox no longer has it. It says so also if nobody waits.

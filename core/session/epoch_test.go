@@ -106,8 +106,8 @@ func TestLaterRestoreWins(t *testing.T) {
 	}
 }
 
-// A cluster that refuses the anchor, or misses a number that it has answered, went back in time. The client goes on with its first
-// free number, and takes no late answer of the lost history.
+// A cluster that refuses the anchor, or misses a number that it has answered, went back in time. The client voids the lost
+// numbers, and takes no late answer of the lost history.
 func TestClientCrossesARollback(t *testing.T) {
 	for _, code := range []string{otherHistory, string(SeqGap)} {
 		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}},
@@ -119,7 +119,7 @@ func TestClientCrossesARollback(t *testing.T) {
 		r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
 		r.do(Answered{Reply: Reply{ID: lost, DSeq: 5, Class: Applied, Pos: Pos{1, 700}, Check: 9}})
 		lines, h := r.c.Outbox(), r.c.History()
-		if len(lines) != 1 || lines[0].DSeq != 3 || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
+		if len(lines) != 3 || lines[0].DSeq != 3 || lines[2].Void || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
 			t.Errorf("after %s: outbox %v, %+v at %v", code, lines, h, r.c.Pos())
 		}
 	}
@@ -230,6 +230,41 @@ func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
 	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
 	if l := r.c.Outbox(); len(l) != 3 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
 		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
+	}
+}
+
+// The lost history answers a command whose repeat is on its way to the new one. That may still take the number. If "b" had it
+// too, it would be refused, and "c" would run before it.
+func TestAnsweredNumberIsNotGivenAgainAfterARollback(t *testing.T) {
+	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}
+	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
+	there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+	r.do(quick(1, "a"))
+	late := r.answer(5, Applied, "", func(r *Reply) { r.Pos, r.Check = Pos{1, 510}, 9 })
+	r.now = r.c.Deadline()
+	r.do(Tick{})
+	r.do(late)
+	r.do(quick(2, "b"))
+	r.do(quick(3, "c"))
+	r.do(r.answer(6, NotApplied, otherHistory, there))
+	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+	if l := r.c.Outbox(); len(l) != 3 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
+		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
+	}
+}
+
+// A restarted client voids the lost numbers too, although its Through lags. MaxAhead of them are enough.
+func TestLostNumbersAreVoidedAfterARestart(t *testing.T) {
+	for lost, want := range map[uint64]int{0: 0, 1: 1, 3: 3, 200: MaxAhead} {
+		rec := ClientRecovered{Pos: Pos{1, 900}, NextDSeq: 5 + lost, Through: 3 + lost}
+		r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
+		there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+		r.do(Ask{ID: 1})
+		r.do(r.answer(0, NotApplied, otherHistory, there))
+		r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+		if got := len(r.c.Outbox()); got != want {
+			t.Errorf("%d numbers are lost: %d Voids, want %d", lost, got, want)
+		}
 	}
 }
 

@@ -40,6 +40,7 @@ func TestRareScenarios(t *testing.T) {
 		2003077,         // commands are on their way to the new history while their device crosses
 		2003312,         // a late answer settles a command of a device that has stopped
 		201870872132766, // a lost history refuses the probe, and the device hears that after it has crossed
+		591015830,       // repeats of commands that a lost history has answered run after the probe
 	} {
 		if r := Run(seed); r.Failure != "" {
 			t.Errorf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
