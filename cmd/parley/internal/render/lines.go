@@ -106,6 +106,9 @@ func (p Painter) Recreated(name string, date int64) string {
 func ConnectionLine(n client.Note) string {
 	switch n.Kind {
 	case client.ServerLost:
+		if len(n.Trying) == 0 {
+			return safe.Text(n.Server) + " lost; trying again"
+		}
 		return fmt.Sprintf("%s lost; trying %s", safe.Text(n.Server), safe.Text(strings.Join(n.Trying, ", ")))
 	case client.ServerBack:
 		return fmt.Sprintf("%s, nothing missed", safe.Text(n.Server))

@@ -7,6 +7,7 @@ import (
 
 	"parley/cmd/parley/internal/event"
 	"parley/core/chat"
+	"parley/realnet/client"
 )
 
 var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}
@@ -58,5 +59,11 @@ func TestActivityNews(t *testing.T) {
 		if got := strings.Join(Painter{Me: "ada"}.ActivityNews(&e, before), "\n"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestOnlyServerIsLost(t *testing.T) {
+	if got, want := ConnectionLine(client.Note{Kind: client.ServerLost, Server: "a:1"}), "a:1 lost; trying again"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
