@@ -96,8 +96,11 @@ func (d *device) check(st *step) {
 	for _, n := range st.out.Notes {
 		d.checkNote(st, n)
 	}
-	if in, ok := st.in.(session.Answered); ok {
+	switch in := st.in.(type) {
+	case session.Answered:
 		d.checkAnswer(st, in)
+	case session.ServerDown:
+		d.failed[in.Server] = true
 	}
 	for i := range st.out.Done {
 		d.checkOutcome(st, &st.out.Done[i])
@@ -282,6 +285,9 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 	// Refusals count, too: a device cannot tell a late one of a lost history from the news of another rollback.
 	if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
 		k.strayed = k.strayed || d.sent.partings == d.partings
+	}
+	if shown, _ := d.machine.Shown(); r.Pos.Epoch != shown.Epoch { // whatever the code
+		d.failed[in.Server] = true
 	}
 	if r.Code != string(replica.WrongEpoch) {
 		return

@@ -107,7 +107,7 @@ func (c *connection) close() {
 }
 
 func (d *device) lose(address int, unsent []uint64) {
-	d.conns[address], d.failed[address] = nil, true
+	d.conns[address] = nil
 	d.take(session.ServerDown{Server: address, Unsent: unsent}, nil)
 }
 

@@ -41,6 +41,8 @@ func TestRareScenarios(t *testing.T) {
 		2003312,         // a late answer settles a command of a device that has stopped
 		201870872132766, // a lost history refuses the probe, and the device hears that after it has crossed
 		591015830,       // repeats of commands that a lost history has answered run after the probe
+		592008241,       // a device avoids an old server because of a late E_BUSY, and has no other left
+		593000628,       // a device avoids a server to which it has no connection, and has no other left
 	} {
 		if r := Run(seed); r.Failure != "" {
 			t.Errorf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
