@@ -13,8 +13,8 @@ import (
 //  2. Pending numbers below that one were decided before the two histories parted. They are asked after as they are.
 //  3. The others are numbered anew from there. One Save has their new lines and the new position. An outbox is thus wholly of one
 //     history, and no crash makes a command run under two numbers. One that may still run as it was sent keeps its number.
-//     After a rollback, Voids take the numbers of lost commands that may still run.
 //     The same Save gives up commands that are bound to their history: "remove message 12" would hit another message there.
+//     After a rollback, Voids take the numbers of lost commands that may still run.
 //
 // A cluster that does not know the device may be an unrelated one. It gets the requests as they are, and refuses or replays
 // them. The outbox stays in its history.
@@ -223,15 +223,15 @@ func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 }
 
 // voidUpTo gives Voids the free numbers below end.
-func (c *Client) voidUpTo(end uint64, stored bool) {
+func (c *Client) voidUpTo(end uint64, persist bool) {
 	for ; c.next < end; c.next++ {
-		c.numbers = append(c.numbers, c.newVoid(c.next, stored))
+		c.numbers = append(c.numbers, c.newVoid(c.next, persist))
 	}
 }
 
 // newVoid makes a Void for a number that another command may have taken.
-func (c *Client) newVoid(dseq uint64, stored bool) number {
-	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: stored, dirty: stored, maybe: true}
+func (c *Client) newVoid(dseq uint64, persist bool) number {
+	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: persist, dirty: persist, maybe: true}
 }
 
 // outdate says that a command is given up, once the outbox no longer has it. It says so also if nobody waits.

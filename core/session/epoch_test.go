@@ -1,6 +1,7 @@
 package session
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -119,7 +120,9 @@ func TestClientCrossesARollback(t *testing.T) {
 		r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
 		r.do(Answered{Reply: Reply{ID: lost, DSeq: 5, Class: Applied, Pos: Pos{1, 700}, Check: 9}})
 		lines, h := r.c.Outbox(), r.c.History()
-		if len(lines) != 3 || lines[0].DSeq != 3 || lines[2].Void || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
+		void := r.c.cfg.Void
+		want := []Line{{DSeq: 3, Void: true, Command: void}, {DSeq: 4, Void: true, Command: void}, {DSeq: 5, Command: []byte("a")}}
+		if !reflect.DeepEqual(lines, want) || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
 			t.Errorf("after %s: outbox %v, %+v at %v", code, lines, h, r.c.Pos())
 		}
 	}
