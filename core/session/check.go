@@ -86,6 +86,8 @@ func (a *ask) hash(h *hasher, now time.Duration) {
 func (b *outbox) hash(h *hasher, now time.Duration) {
 	h.word(b.seq)
 	h.flag(b.saving, b.crossed)
+	h.word(b.lost.Epoch)
+	h.word(b.lost.Index)
 	h.time(b.settleAt, now)
 	for _, d := range b.gone {
 		h.word(d)

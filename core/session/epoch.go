@@ -56,6 +56,18 @@ func (c *Client) Shown() (Pos, Anchor) {
 	return c.pos, c.history.Anchor
 }
 
+// FeedPos gives the position with which a feed attaches. After a rollback it gives the old one until the crossing is saved, so a
+// cluster with a shorter log refuses the feed. Otherwise a crash could bring the old position back, and the feed would repeat events.
+func (c *Client) FeedPos() Pos {
+	switch lost := c.outbox.lost; {
+	case c.crossing == noDevice && c.foreign.Epoch == c.pos.Epoch: // no Save will come: let the cluster say that it lacks the device
+		return c.foreign
+	case lost.Epoch == c.pos.Epoch && lost.After(c.pos):
+		return lost
+	}
+	return c.pos
+}
+
 // saw takes in the position and the check of a reply.
 func (c *Client) saw(r Reply) {
 	switch {
@@ -155,6 +167,7 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	}
 	free = max(free, 1)
 	c.crossing, c.floor, c.outbox.crossed = notCrossing, free-1, true
+	c.outbox.lost = c.FeedPos()
 	c.enter(c.foreign)
 	c.history.Crossings++
 	c.renumber(free, rollback, out)

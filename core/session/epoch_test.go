@@ -128,6 +128,27 @@ func TestClientCrossesARollback(t *testing.T) {
 	}
 }
 
+// Feeds show the lost position until the crossing is saved, unless the cluster does not know the device.
+func TestFeedsWaitUntilTheCrossingIsSaved(t *testing.T) {
+	lost, present := Pos{1, 500}, Pos{1, 400}
+	there := func(r *Reply) { r.Pos, r.Expected = present, 5 }
+	for code, want := range map[Code][]Pos{SeqGap: {lost, lost, present}, NoSession: {lost, present, present}} {
+		r := newRig(t, ClientRecovered{Pos: lost, NextDSeq: 5, Through: 4}, func(c *ClientConfig) { c.FollowRestore = true })
+		var got []Pos
+		step := func(in ClientInput) {
+			r.do(in)
+			got = append(got, r.c.FeedPos())
+		}
+		r.do(quick(1, "a"))
+		step(r.answer(5, NotApplied, otherHistory, there))
+		step(r.answer(probeNumber, NotApplied, string(code), there))
+		step(StoredOutbox{Seq: r.c.outbox.seq})
+		if !slices.Equal(got, want) {
+			t.Errorf("the probe gets %s: feeds show %v, want %v", code, got, want)
+		}
+	}
+}
+
 // A command that is bound to its history leaves the outbox with the Save that crosses, and that is told after the Save. Those behind it
 // go on. After a rollback an earlier attempt may still run, so a Void takes its number.
 func TestBoundCommandDoesNotCross(t *testing.T) {

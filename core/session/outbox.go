@@ -20,6 +20,7 @@ type outbox struct {
 	told     []told   // outcomes that must not be known before a Save is
 	settleAt time.Duration
 	crossed  bool // the next Save is the first of a new epoch
+	lost     Pos  // the position before a rollback, while a crash could bring it back
 }
 
 // told is an outcome that waits for the Save of its Seq; 0: for the next one.
@@ -235,4 +236,7 @@ func (c *Client) storedOutbox(seq uint64, out *ClientOutput) {
 		}
 	}
 	b.told = slices.DeleteFunc(b.told, func(t told) bool { return t.seq == seq })
+	if !b.crossed {
+		b.lost = Pos{}
+	}
 }

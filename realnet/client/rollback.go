@@ -64,7 +64,7 @@ func (f *Feed) setAnchor(a session.Anchor) {
 // events have been given to others.
 func (f *Feed) wentBack(cl replica.Closing) {
 	c := f.client
-	pos, _ := c.machine.Shown()
+	pos := c.machine.FeedPos()
 	c.pos.Index = min(c.pos.Index, replicaPos(pos).Index) // the rest came from feeds
 	c.Start(Request{Query: replica.Whoami{}})             // so the outbox follows or the client stops, if it has to
 	if c.cfg.FollowRestore && f.from.Cursor && !f.everAt {

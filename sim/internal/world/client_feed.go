@@ -37,7 +37,7 @@ func (c *Client) attach() {
 	f.asked++
 	t := c.stream(c.Roll("attach", uint64(c.life)<<32|f.asked).UpTo(len(c.World.Servers)))
 	f.stream = t
-	pos := c.machine.Pos()
+	pos := c.machine.FeedPos()
 	if c.seen.After(pos) {
 		pos = c.seen
 	}

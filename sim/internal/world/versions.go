@@ -137,7 +137,11 @@ func (s *Server) recallLevels() {
 func (w *World) demand(nth uint64) {
 	r := w.dice.Roll(lifePurpose, 1<<44|nth)
 	w.After(r.Between(100*time.Millisecond, 2*time.Second), "demand", 0, func() {
-		if s := w.Servers[r.UpTo(len(w.Servers))]; s.Up && !s.Paused && !s.Older {
+		s := w.Servers[r.UpTo(len(w.Servers))]
+		if standing := w.standing(); w.healed && !s.Up && len(standing) > 0 { // most machines may be spares
+			s = standing[r.UpTo(len(standing))]
+		}
+		if s.Up && !s.Paused && !s.Older {
 			s.take(replica.Calls{List: []replica.Call{{ID: nth, Query: replica.Require{Level: chat.NewestLevel}}}})
 			for i := range s.Out.Replies {
 				if a := &s.Out.Replies[i]; a.Conn == 0 && a.ID == nth {
