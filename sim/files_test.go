@@ -14,3 +14,12 @@ func TestDownloadFromAServerFarBehind(t *testing.T) {
 		t.Error(r.Failure)
 	}
 }
+
+// In this world the log is so short that a server needs one snapshot after another. It takes an upload once the load ends.
+func TestUploadAtAServerThatTheLoadOutruns(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	if r := Run(Generate(60206528, Std)); r.Failure != nil {
+		t.Error(r.Failure)
+	}
+}

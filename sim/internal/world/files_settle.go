@@ -136,7 +136,7 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	ended := func() bool { ask(); return over || s.Halted != "" || w.atlas.excused() }
 	lag := func() int { return len(w.Checks.Log) - int(s.Status.Applied) }
 	for before := lag(); !w.runUntil(time.Minute, ended); before = lag() {
-		if before-lag() < leastGain {
+		if before-lag() < leastGain && !w.endLoadFor(s) {
 			w.fail("files", "n%d does not finish an upload or a download in a minute, with %s\nit is to %s, and its last answer was: %s",
 				s.ID, w.wrong(), describe.Query(call.Query), last)
 			return

@@ -23,6 +23,7 @@ const needlessAtMost = 2
 type living struct {
 	began   time.Duration
 	limits  limits
+	probe   *Client       // keeps the core busy
 	leader  raft.ID       // settled: all of the core follow it; 0: not yet
 	term    raft.Term     // then
 	late    time.Duration // when a stream of the core last carried what was sent before all healed
@@ -96,6 +97,7 @@ func (w *World) trial(l *plan.Liveness) {
 	w.finishChanges()
 	w.living = &living{began: w.now, limits: w.limits()}
 	probe := w.probe(time.Duration(l.For)) // who has nothing to save may lead for ever with a disk that is worn
+	w.living.probe = probe
 	w.await(result.LeaderDeadline, w.unsettled)
 	w.tempt(w.now + time.Duration(l.For))
 	w.run(w.now + time.Duration(l.For))

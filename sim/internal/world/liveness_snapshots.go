@@ -47,3 +47,18 @@ func (w *World) lastExportPause() (last time.Duration) {
 	}
 	return min(last, w.now)
 }
+
+// logGrowth is the default of replica.Config.LogGrowth.
+const logGrowth = 4
+
+// endLoadFor stops the probe if a server lags by more entries than a leader keeps for it, and reports whether it did. Under load
+// such a server may need one snapshot after another, so it only has to catch up once the load ends.
+func (w *World) endLoadFor(s *Server) bool {
+	if w.living == nil || len(w.Checks.Log)-int(s.Status.Applied) < logGrowth*w.Plan.Knobs.KeepEntries {
+		return false
+	}
+	probe := w.living.probe
+	busy := probe.item < len(probe.script)
+	probe.script = probe.script[:probe.item]
+	return busy
+}
