@@ -18,12 +18,12 @@ func TestSignInAndOutDuringOutage(t *testing.T) {
 			s.person(chat.Signup{Name: "bob"}).do(chat.Logout{})
 			browsers[0].quit() // it remembers which addresses have failed
 			p := browsers[0].open(t, s.url).signUp("ada")
-			p.until("(await navigator.serviceWorker.getRegistration())?.active?.state === 'activated'")
+			p.hasKept()
 			const hasAllCookies = "((m) => m.servers.length === 3 && m.device && !m.outdated.length)(JSON.parse(localStorage.servers))"
 			p.until(hasAllCookies)
 
 			heal := frozen.cause(s, 1)
-			p.click("Settings")
+			p.click("Settings") // with names, only the worker has its files: Chromium caches nothing when it ignores a certificate error
 			value[bool](p, "window.isOld = true")
 			p.click("Sign out")
 			p.until(hasReloaded)

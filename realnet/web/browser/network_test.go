@@ -29,7 +29,7 @@ func isolated() bool {
 
 func onlyIsolated(t testing.TB) {
 	if !isolated() {
-		t.Skip("needs a network of its own: .ci/failover and .ci/proxies run it")
+		t.Skip("needs a network of its own: run it through .ci/isolate")
 	}
 }
 

@@ -9,6 +9,9 @@ import './installed.js';
 import { unsentTexts } from './sender.js';
 import { on, sleep, state } from './state.js';
 
+const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker); // some private windows have none
+const fromServer = !workers?.controller; // how the page was loaded. A worker may claim the tab later
+
 await Start.running; // until then start.js is in charge
 
 const WORKER = '/worker.js';
@@ -24,7 +27,6 @@ const IDLE_MS = 10000;
 const onlyTheWorker = { createScriptURL: () => WORKER };
 /** @type {typeof onlyTheWorker} */
 const policy = Reflect.get(window, 'trustedTypes')?.createPolicy('service-worker', onlyTheWorker) ?? onlyTheWorker;
-const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker); // some private windows have none
 const expected = sessionStorage.getItem('updating'); // not null if this file has caused the load
 /** @type {{version: string, since: number} | null} the only version that the server has named since then */
 let other = null;
@@ -93,7 +95,7 @@ async function check(opened) {
   }
   if (!page || page.version === Start.version || versions.size > 1) {
     other = null;
-    if (page && page.version === Start.version) await keep(page, opened && !workers?.controller);
+    if (page && page.version === Start.version) await keep(page, opened && fromServer);
     return false;
   }
   if (other?.version !== page.version) other = { version: page.version, since: opened ? -Infinity : performance.now() };

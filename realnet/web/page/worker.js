@@ -147,6 +147,9 @@ let showing = Promise.resolve();
 
 worker.addEventListener('install', () => worker.skipWaiting());
 
+// The tab of the first visit needs the kept files too: it loads some on demand, and the browser's HTTP cache may have dropped them.
+worker.addEventListener('activate', (event) => event.waitUntil(worker.clients.claim()));
+
 worker.addEventListener('fetch', (event) => {
   const key = keyOf(event.request);
   if (key) event.respondWith(keptOrFetched(key, event.request));
