@@ -138,6 +138,28 @@ func TestASnapshotLeavesTimeForOthers(t *testing.T) {
 	s.loaded(300, 100, "send 300+100 to 2, load 400+100")
 }
 
+// The log behind a snapshot that travels is kept, or its receiver would need the next one at once. Only the log's bytes limit that.
+func TestTheLogWaitsForASnapshotThatTravels(t *testing.T) {
+	s := newSender(t)
+	s.want("a peer needs one", func(*Output) { s.m.courier.want([]raft.ID{2}) }, "export 1")
+	s.exported(1, "load 0+100")
+	m := s.m
+	m.cfg.KeepEntries, m.store.durable = 1, 100
+	m.store.seq++
+	m.log.marks = []logMark{{index: 100}}
+
+	m.log.bytes = m.cfg.LogGrowth*m.cfg.KeepLog - 1
+	m.compact(s.now, &Output{})
+	if m.log.compact != 0 {
+		t.Fatalf("the log is cut up to %d while a snapshot of 5 travels", m.log.compact)
+	}
+	m.log.bytes++
+	m.compact(s.now, &Output{})
+	if m.log.compact != 100 {
+		t.Errorf("at its limit the log is cut up to %d, want 100", m.log.compact)
+	}
+}
+
 // Who has just got a snapshot needs the log behind it, though raft has still to hear where it reads on.
 func TestTheLogWaitsForWhoHasJustGotASnapshot(t *testing.T) {
 	for _, by := range []raft.ID{1, 3} {
