@@ -40,7 +40,7 @@ const (
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe`
 	examples  = `core/chat/texttest`
-	slowTests = `internal/slow`
+	anyTest   = `internal/tier`
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -51,7 +51,7 @@ const (
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
 	{name: "internal/refpage"},
-	{name: slowTests}, // any test may import it
+	{name: "internal/tier"},
 
 	{name: "core/checksum", std: coreStd},
 	{name: "core/row", ours: "core/checksum", std: coreStd, tests: rapid},
@@ -230,7 +230,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/refpage internal/slow cmd/internal/helppage cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing internal/refpage internal/tier cmd/internal/helppage cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {
@@ -267,7 +267,7 @@ func goList(t *testing.T, args ...string) []pkg {
 func ours(t *testing.T) (module string, byName map[string]pkg) {
 	t.Helper()
 	byName = map[string]pkg{}
-	for _, p := range goList(t, "./...") {
+	for _, p := range goList(t, "-tags=nightly", "./...") {
 		module = p.Module.Path
 		if name := strings.TrimPrefix(p.ImportPath, module+"/"); name != p.ImportPath {
 			byName[name] = p
@@ -291,7 +291,7 @@ func TestImports(t *testing.T) {
 				t.Errorf("%s imports %s: %s", r.name, imp, why)
 			}
 		}
-		tests := room{name: r.name, ours: r.ours + " " + r.tests + " " + r.name + " " + slowTests, modules: r.modules + " " + r.tests}
+		tests := room{name: r.name, ours: r.ours + " " + r.tests + " " + r.name + " " + anyTest, modules: r.modules + " " + r.tests}
 		for _, imp := range append(p.TestImports, p.XTestImports...) {
 			if why := tests.refuses(module, imp); why != "" {
 				t.Errorf("a test of %s imports %s: %s", r.name, imp, why)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 var (
@@ -73,7 +73,7 @@ func damage(rng *rand.Rand, h *History, kind string) {
 //
 //	go test ./linearizability -run TestExplanations -v -count=1 -timeout 30m -explain.ops=10000 -explain.seeds=18
 func TestExplanations(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for _, positions := range []bool{true, false} {
 		var named []int
@@ -316,7 +316,7 @@ func TestReductionIsSound(t *testing.T) {
 
 // The test above would see a mistake in a step.
 func TestReductionMistakesShow(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	for name, mistake := range map[string]func(*reduced){
 		"a mutation dropped": func(r *reduced) {
 			for i, st := range r.c.rest {

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 var (
@@ -24,7 +24,7 @@ var differentialRules = append([]Rules{{LoginMulti, ExpiryLogged}, {LoginMulti, 
 //
 //	go test ./linearizability -run TestDifferential -histories 100000 -timeout 60m -v
 func TestDifferential(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	const shards = 2
 	for shard := range uint64(shards) {

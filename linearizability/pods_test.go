@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // A podPlan is for a history of many worlds that have nothing to do with each other: each with a
@@ -93,7 +93,7 @@ func intoPod(e *Event, pod int, ids uint64) {
 
 // Pods are judged apart, and one that a bad server made is found among all the others.
 func TestPods(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	found := 0
 	for seed := range uint64(16) {

@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
@@ -20,7 +20,7 @@ var missed = flag.Int("missed", 3000, "messages that a replica misses in TestCat
 // A replica that was down while many messages passed has all of them soon after it is back: from the
 // log, and from a snapshot in pieces when the others have cut theirs.
 func TestCatchUp(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for _, way := range []struct {
 		name string
@@ -60,7 +60,7 @@ func TestCatchUp(t *testing.T) {
 
 // What people wrote is on the disk: memory does not grow with it.
 func TestMemoryDoesNotGrowWithHistory(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, 1_000_000
 	tuning := realnettest.Patient

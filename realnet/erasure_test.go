@@ -16,7 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
@@ -338,7 +338,7 @@ func (s *erasureScene) findNone(servers int) {
 
 // Texts and files are erased in each way. No answer has them at once, and soon no file of any server. All others stay.
 func TestErasedBytes(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := newErasureScene(t)
 	s.write([]string{withFile, longText})

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -13,7 +13,7 @@ import (
 // Somebody asks for far more at once than the server keeps for clients. He gets all of it, as fast as he reads, and
 // meanwhile others are served.
 func TestMoreThanTheServerKeeps(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	const pages, messages, size = 40, 64, 16 << 10
 	tuning := replica.Config{Raft: realnettest.Patient.Raft, HoldCalls: realnettest.Patience, AnswerBytes: 8 << 20, Share: 100}

@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -55,7 +55,7 @@ func TestStrangersKeepNobodyOut(t *testing.T) {
 // If all for whom there is room have logged in, the next one is told so, and that nothing was applied. Other servers and
 // parleyd status get in.
 func TestFullServer(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Limits: realnet.Limits{Connections: 2, OfOne: 2}})
 	leader := c.Leader()

@@ -8,7 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/sqlite"
@@ -17,7 +17,7 @@ import (
 // A server whose disk has changed what people wrote, in its rows and in its log, says so, serves none of it,
 // and has it all again from the others.
 func TestADamagedServerHealsItself(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, 1_000_000

@@ -19,7 +19,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -47,7 +47,7 @@ func (l *lines) has(s string) bool {
 // the word of a server that is down counts. Afterwards the old version is refused by the other servers, and by data that
 // has the level, with the way out.
 func TestRollingUpgrade(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	older := []bool{false, true, false}
 	log := &lines{}
@@ -140,7 +140,7 @@ func TestAnOlderVersionPutBackIsNotForgotten(t *testing.T) {
 
 // Without an answer nobody knows whether the level comes into force, and that is what people are told.
 func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient})
 	c.Leader()

@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/internal/transport"
@@ -54,7 +54,7 @@ func (s hungReads) Rows(ranges []row.Range) (replica.Rows, error) {
 
 // A feed that has to catch up leaves a server whose disk does not answer, though that server is current.
 func TestFeedLeavesHungDisk(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	hung, hang := context.WithCancel(t.Context())
 	defer hang()

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"
 	"parley/realnet/trust"
@@ -50,7 +50,7 @@ func TestLinkOfNewcomer(t *testing.T) {
 
 // A removed server has its key, its voucher and the cluster's secret. None of them brings it back, under any name, after a restart either.
 func TestLinkOfRemovedServer(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newPair(t, false)
 	p.link(showing(p.n2), accepted)
 	n3, n4 := certificate(p.birth, 3), certificate(p.birth, 4)

@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -167,7 +167,7 @@ func TestHostileSessions(t *testing.T) {
 
 // A client that does not read loses its feed, is told to resume, and finds everything.
 func TestSlowReader(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	settings := realnettest.Settings()
 	settings.MaxQueue = 100_000
@@ -275,7 +275,7 @@ func cycle(t *testing.T, c *realnettest.Cluster, ada *realnettest.Person, n int)
 // When a server is told to stop, no client sees an error: what it has taken it answers, what it has
 // not it sends elsewhere.
 func TestGracefulStop(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())
@@ -348,7 +348,7 @@ func TestPasswordQueue(t *testing.T) {
 
 // C46: a thousand feeds on a follower cost no goroutine each, and each gets its own.
 func TestThousandFeeds(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	settings := realnettest.Settings()
 	settings.OpenAuth = true
 	// Under the race detector SQLite takes seconds to save so many accounts, and a leader with such a disk steps down.

@@ -23,7 +23,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"
@@ -144,7 +144,7 @@ const accepted = "it sent what cannot be read"
 
 // A member is known by its first key, also after a restart. Another key is refused, though it comes with the secret.
 func TestLinkWithAnotherKey(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newPair(t, false)
 	p.link(showing(p.n2), accepted)
 	p.stop()

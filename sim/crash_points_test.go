@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim/plan"
 )
 
@@ -13,7 +13,7 @@ import (
 //
 //	go test ./sim -run TestEveryCrashPoint -count=1 -v -seeds=1-10
 func TestEveryCrashPoint(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	from, to := seedRange(t, 3)
 	stride, runs := 47, map[Remains]int{}

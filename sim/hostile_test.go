@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim/internal/shrink"
 	"parley/sim/plan"
 )
@@ -16,7 +16,7 @@ import (
 // Whatever a plan says, as long as ReadPlan takes it: its run comes to a verdict. Plans are generated,
 // parts are cut out as the minimizer does, and values are replaced by others that are hardly ever drawn.
 func TestEveryPlanThatIsReadRuns(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	read := 0
 	from, to := seedRange(t, 30)

@@ -7,14 +7,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/wire"
 )
 
 // A run that is recorded is the same run, and the tape is whole: every event is on it, nothing has a cause
 // that comes later, and what arrived was sent.
 func TestATapeChangesNothing(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(8) {
 		p := Generate(seed, Lite)
@@ -76,7 +76,7 @@ func throughTheWire(m *replica.PeerMessage) (*replica.PeerMessage, error) {
 // A run is the same whether messages are copied or encoded and decoded: nothing is shared, and the
 // converters lose nothing.
 func TestTheWireChangesNothing(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(10) {
 		p := Generate(seed, Lite)

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // A plan that was written and read again is the same plan, and runs the same.
 func TestAPlanSurvivesItsFile(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for _, profile := range []Profile{Lite, Std, Long} {
 		for seed := range uint64(20) {

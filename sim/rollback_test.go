@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -13,7 +13,7 @@ var rollbackWorlds = flag.Int("rollback-worlds", 12, "worlds of TestWholeCluster
 
 // After all servers were put back to an older copy, devices notice it, also behind a compacted log, and skip nothing.
 func TestWholeClusterGoesBack(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	met := map[Mark]int{}
 	for seed := range uint64(*rollbackWorlds) {

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	lin "parley/linearizability"
 )
 
@@ -204,7 +204,7 @@ func writeHistory(t *testing.T, name string, r *Result) {
 //
 // It takes a quarter of an hour; -seed chooses another.
 func TestLongHistory(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	name := *fileFlag
 	if name == "" || *seedsFlag != "" {
@@ -283,7 +283,7 @@ func TestAnotherProcessSeesTheSameRun(t *testing.T) {
 
 // One plan, one trace: twice in a row, after other worlds, and whatever the runtime does meanwhile.
 func TestARunIsTheSameEveryTime(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	seeds := []uint64{3, 11, 29}
 	first := map[uint64]uint64{}
 	for _, seed := range seeds {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // enough is from how many seeds on every mark that is not rare must have been hit. A smaller sweep, of at
@@ -124,7 +124,7 @@ func TestNoSeedDrawsWhatIsForHands(t *testing.T) {
 
 // A canary fails whatever its seed, and by the checker that guards what a disk acknowledges.
 func TestEveryCanaryDies(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(25) {
 		p := Canary(seed)
@@ -164,7 +164,7 @@ func TestACheckerCanBeLeftOut(t *testing.T) {
 
 // A plan without a kind of fault has all others, with their own draws; what does not exist is refused.
 func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	p := Generate(8, Lite)
 	for _, f := range slices.CompactFunc(slices.Clone(p.Faults), func(a, b Fault) bool { return a.Kind == b.Kind }) {
@@ -186,7 +186,7 @@ func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
 
 // What struck is a plan of its own, which no longer depends on who leads or on what happens, and runs the same.
 func TestThePinnedPlanRunsTheSame(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	waited := 0
 	for seed := range uint64(24) {

@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -196,7 +196,7 @@ func TestT15ClosedPipe(t *testing.T) {
 
 // SIGINT ends with 130, SIGTERM with 0, and one process of a profile reads the feed.
 func TestWatchSignalsAndLock(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.bob("signup", "bob")
 	r.bob("send", "bob", "one")

@@ -14,7 +14,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -97,7 +97,7 @@ func (p profiles) watch(name string) (watched func(want string)) {
 // After the server was put back to an older copy, each device says so once and misses nothing new. The cluster has passed their
 // positions again by then.
 func TestDevicesNoticeARollback(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := startProfiles(t)
 	run, s := p.run, p.servers
 	for _, name := range []string{"ada", "bob", "cat", "eve", "fay", "gus"} {
@@ -154,7 +154,7 @@ func TestDevicesNoticeARollback(t *testing.T) {
 
 // After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.
 func TestDevicesGoOnAfterRestore(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := startProfiles(t)
 	run, s := p.run, p.servers
 	for _, name := range []string{"ada", "bob", "cat"} {

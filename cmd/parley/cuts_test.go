@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/render"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -47,7 +47,7 @@ func startCuts(t *testing.T) *cuts {
 // of the client, then retried: the same result, and one effect (T11, C08, C15). The simulator cuts
 // between any two steps; this is the same on real files and sockets.
 func TestT11Cuts(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := startCuts(t)
 	c.must("sink", "signup", "sink")
@@ -233,7 +233,7 @@ func TestOutboxVoid(t *testing.T) {
 // \delete while the leader goes and its reply is lost, retried with the next one: Account deleted.
 // (T10, C40–C44).
 func TestT10DeleteDuringFailover(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	var nets []*proxy
 	dir := t.TempDir()

@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -84,7 +84,7 @@ func (p *inProcess) holds(name, text string, want ...string) {
 
 // The bytes of a text leave the files of its author and of its reader, however it is erased. Other texts stay.
 func TestErasedTextsLeaveTheProfile(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	p.types("bob", "@ada edited-mark\nunsent-mark\naccount-mark\n#ops removed-mark\nroom-mark\n", 0)

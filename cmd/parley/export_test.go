@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -60,7 +60,7 @@ func (l smallPages) Download(ctx context.Context, d client.Download) (chat.File,
 
 // A person's export has what they may read and no more, in a private file that replaces nothing. A missing file is reported.
 func TestPersonalExport(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.play([]step{
 		{"ada", 0, "send #ops look --file $D/a.txt", ""},

@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -32,7 +32,7 @@ func runWith(t *testing.T, env map[string]string, code int, args []string) strin
 
 // Each hint works as it is printed, also for who has given --profile and --server. The rows build on each other.
 func TestHintsWork(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	cluster, err := startServers(t, dir, 1, true, nil)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/exit"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
@@ -110,7 +110,7 @@ func TestFirstContact(t *testing.T) {
 
 // A changed key is refused with both keys, --insecure or not. An invite without a code brings the new one, and the login stays.
 func TestChangedKey(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	r := newRemote(t, 1, true)
 	r.says(0, "", "ada", "", "signup", "ada", "--server", r.addresses()[0], "--insecure")
 	before, home := r.invitation(), r.nodes[0].home

@@ -7,7 +7,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 )
 
@@ -42,7 +42,7 @@ func TestLimitsAndCleaning(t *testing.T) {
 
 // Marks go out in groups. Each room is marked, and they are listed in the order of parley unread.
 func TestMarkAllReadInGroups(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	const rooms = 20
 	for i := range rooms {

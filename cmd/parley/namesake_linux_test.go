@@ -8,7 +8,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 )
 
@@ -26,7 +26,7 @@ func administered(t *testing.T, others ...string) *remote {
 
 // A person is asked before a namesake gets a message, a room or a role, and no means that it gets nothing. A script is warned, and goes on.
 func TestNamesakeIsAskedAbout(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	r := administered(t, "kim")
 	const warning = "kim is a new account"
 	holder := "kim"
@@ -90,7 +90,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 
 // Administrators list and revoke invites, and members do neither.
 func TestAdministratorListsAndRevokesInvites(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	r := administered(t, "bob")
 	if _, err := realnet.UpgradeCluster(t.Context(), r.nodes[0].home); err != nil {
 		t.Fatal(err)

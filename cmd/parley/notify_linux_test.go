@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
 // Line mode follows the settings that another process makes, from the next message on.
 func TestLineModeFollowsNotificationSettings(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	const osc = "\x1b]777;notify;"
 	p := newInProcess(t)
 	p.play([]step{{"cy", 0, "signup cy", ""}, {"cy", 0, "room join ops", ""}, {"ada", 0, "block cy", ""}, {"bob", 0, "send ada ready", ""}})

@@ -7,7 +7,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // leaveInOutbox stores commands as a process does that ends before they are answered.
@@ -31,7 +31,7 @@ func (p profiles) leaveInOutbox(name string, commands ...chat.Command) {
 
 // A rollback or a command that was given up may leave Voids in the outbox. They hold up no command, and are no reason for exit code 75.
 func TestVoidsLeftInTheOutbox(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := startProfiles(t)
 	p.run("ada signup ada", 0)
 	p.run("bob signup bob", 0)

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/exit"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
 // An invite that mail has wrapped and quoted works at the prompt, through a pipe and as an argument, also with --record.
 func TestJoinWithAWrappedInvite(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	r := newRemote(t, 1, false)
 	in := r.invitation()
 	realnettest.Until(t, "an invite", func() bool {

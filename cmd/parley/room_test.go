@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -62,7 +62,7 @@ func (p *inProcess) as(name string, exit int, line string) (stdout, stderr strin
 
 // One read prints each message once and in order, also those that the room held back.
 func TestReadCatchesUpWithRoom(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	want := "-- you are now a member of #ops\n"
 	for i := range chat.RoomQueue + cluster.HistoryPage + 10 {

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -33,7 +33,7 @@ import (
 //
 // Files stand at the end, after lines "-- name --".
 func TestScripts(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	paths, err := filepath.Glob("testdata/script/*.txt")
 	if err != nil || len(paths) == 0 {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -55,7 +55,7 @@ func TestLocalTroubleIsNoRefusal(t *testing.T) {
 
 // Whoever stops a command learns from its exit code and its words whether something of it is left.
 func TestStoppedBySignal(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	dir := t.TempDir()
 	s, err := startServers(t, dir, 1, true, nil)
 	if err != nil {

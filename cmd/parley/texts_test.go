@@ -12,12 +12,12 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // Every way to show what has waited in the inbox has the texts that may be shown now, though a long queue brought no edit.
 func TestInboxShowsPresentTexts(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("eve", 0, "signup eve")
 	for _, step := range [][2]string{

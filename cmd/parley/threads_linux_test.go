@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // sit starts parley for somebody at a terminal.
@@ -17,7 +17,7 @@ func (p *inProcess) sit(name string, args ...string) *sitter {
 // At a terminal, replies stay in their threads, and authors have their display names. What happens to a message is told as it
 // happens, and so is who types; the line being typed stays.
 func TestThreadAtTerminal(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{
 		{"bob", 0, "me --name Zoë]", ""},
@@ -57,7 +57,7 @@ func TestThreadAtTerminal(t *testing.T) {
 
 // At a terminal, a room of more than 20 asks before @channel. A script is not asked.
 func TestLargeRoomAsksAtTerminal(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	for i := range 19 {
 		name := fmt.Sprint("u", i)
@@ -109,7 +109,7 @@ func TestUnreadShowsMentionsInThreads(t *testing.T) {
 
 // Of a message that it has not shown, line mode tells no old reaction or pin as news. watch --live tells who types.
 func TestChangesOfOldMessages(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{
 		{"bob", 0, "send #ops one", ""},

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -161,7 +161,7 @@ func TestGroups(t *testing.T) {
 
 // A closed group is read by its plain names, shown with its address, and refuses messages as closed.
 func TestClosedGroup(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	const closed = `the group "ada,bob,eve" is closed.*\nhint: .* parley history ada,bob,eve:\d+`
 	p := newInProcess(t)
 	p.play([]step{
@@ -251,7 +251,7 @@ func TestWatchLive(t *testing.T) {
 // A reply that a restore has lost goes into its thread again, also under the root's new number. It never goes into the thread of
 // a message that has taken the root's number. A group that was lost is made again.
 func TestLostRepliesKeepTheirThreads(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{{"cy", 0, "signup cy", ""}, {"bob", 0, "send #ops kept", ""}})
 	restore := backUp(t, p.servers)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 var (
@@ -20,7 +20,7 @@ var (
 
 // watch shows one's own messages with a mark, or leaves them out: a program that answers each must not answer itself.
 func TestWatchOwnMessages(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	r := newRoom(t, true)
 	as := func(name string, args ...string) {
 		t.Helper()

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // A disk that does not answer for a while ends no process: the server says what failed, tries again, and goes on.
 func TestADiskThatDoesNotAnswerIsTriedAgain(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
 	unreadable := filepath.Join(s.dirs[0], "seen.json")

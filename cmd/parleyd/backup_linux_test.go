@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -37,7 +37,7 @@ func TestBackupDiskIsNotMounted(t *testing.T) {
 // Without a majority, and with a frozen server, backup create ends with a command that works as written. That backup has
 // what the server has acknowledged.
 func TestBackupWithoutMajority(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	ada := realnettest.NewPerson("ada", "", s.addresses)

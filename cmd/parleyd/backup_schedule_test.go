@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -64,7 +64,7 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 
 // The schedule outlasts a restart from another working directory, a start that is refused, and recover. It ends with --backups off.
 func TestBackupScheduleOutlastsRestarts(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s, here := found(t, 1), t.TempDir()
 	data := s.dirs[0]

@@ -12,7 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -20,7 +20,7 @@ import (
 // to the source at that position; all that was acknowledged before it was asked for is there, in order,
 // and the cluster goes on from there.
 func TestABackupUnderLoadRestores(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	old := cluster(t, 3)
 	b := &ledger{ada: realnettest.NewPerson("ada", "", old.addresses), bob: realnettest.NewPerson("bob", "", old.addresses),
@@ -160,7 +160,7 @@ func checkRestored(t *testing.T, b *ledger, next *servers, acknowledged int) {
 
 // What makes no backup is refused, and nothing is written over.
 func TestBackupRefusals(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1, "--auth", "open")
 	dir := t.TempDir()

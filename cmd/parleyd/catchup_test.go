@@ -15,7 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -30,7 +30,7 @@ const catchUpMemory = 300 << 20
 //
 //	go test ./cmd/parleyd -run TestCatchUp -count=1 -v -timeout 1h -missed 1000000
 func TestCatchUp(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	leader := s.leader()

@@ -10,7 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/sqlite"
@@ -19,7 +19,7 @@ import (
 // Three servers hold three different states, and none is known to be right. A person condemns two of them, and the
 // third fills them again; all of them cannot be condemned.
 func TestAPersonSettlesADraw(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	s.killWhenLevel()

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -120,7 +120,7 @@ func TestDev(t *testing.T) {
 
 // An earlier dev was ended while it made the servers' directories: the next one makes the rest.
 func TestDevGoesOnMakingDirectories(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	s := found(t, 3)
 	if err := errors.Join(os.RemoveAll(s.dirs[1]), os.Rename(filepath.Join(s.dirs[2], "node.json"), filepath.Join(s.dirs[2], "store", "node.json")),
 		os.Rename(filepath.Join(s.dirs[2], "store"), filepath.Join(s.dirs[2], ".init")),

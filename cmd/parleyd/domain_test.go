@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -61,7 +61,7 @@ func TestDomainOfInit(t *testing.T) {
 
 // A domain waits for feature level 7, also through a restart, and does not put that in force.
 func TestDomainWaitsForUpgrade(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1, "--domain", "chat.example.test")
 	home := filepath.Join(s.dirs[0], "node.json")

@@ -12,7 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -138,7 +138,7 @@ func TestT01LeaderEnds(t *testing.T) {
 
 // T2, C10: followers end the same ways, and no client of the leader sees an error.
 func TestT02FollowerEnds(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
@@ -251,7 +251,7 @@ func TestT03StartedTogether(t *testing.T) {
 // T4, C14, C27, C31, C32: 1,000 messages for somebody who is away, two failovers, then they log in:
 // exactly 1,000, in order.
 func TestT04AwayDuringFailovers(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
@@ -274,7 +274,7 @@ func TestT04AwayDuringFailovers(t *testing.T) {
 
 // T5, C09, C17, C18: stop all, start all: the digest is the same, and so is all that was said.
 func TestT05StopAllStartAll(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)

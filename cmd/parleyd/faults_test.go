@@ -15,7 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -25,7 +25,7 @@ import (
 // the disk is back, so is the server; when it hangs for too long the process ends, for there is no telling
 // what it would do.
 func TestHangingDisk(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)
@@ -78,7 +78,7 @@ func TestHangingDisk(t *testing.T) {
 // A leader that stands still as a whole, in the middle of whatever it was doing, is replaced, and follows
 // when it goes on.
 func TestStoppedLeader(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
@@ -97,7 +97,7 @@ func TestStoppedLeader(t *testing.T) {
 // One disk is filled to the brim by somebody else: the others go on, and its server still starts and votes.
 // When there is room all are back, without anybody's help, and nothing acknowledged is lost.
 func TestFullDisk(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
 	for i := range s.dirs {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -14,7 +14,7 @@ import (
 // Commands find the server in ./parley-data or $PARLEYD_DATA, and status then has the details. Commands about one server's files
 // do not choose among several, and those that give data up never guess.
 func TestCommandsFindTheirDirectory(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Leader()

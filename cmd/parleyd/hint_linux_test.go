@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/internal/hinttest"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -68,7 +68,7 @@ func (f *follower) serve(printed string) {
 
 // Each hint about a server that is stopped, or that refuses a command, leads on as it is printed.
 func TestHintsOfOneServerWork(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	f := newFollower(t, 1)
 	start := f.on(exitNoQuorum, "status")
 	if !strings.Contains(start, movedRemedy) {
@@ -142,7 +142,7 @@ func TestUpgradeHintWorks(t *testing.T) {
 
 // A frozen server is not taken for a lost majority.
 func TestFrozenServerIsNamed(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	f := newFollower(t, 1)
 	f.serve(f.on(exitNobody, "set"))
 	f.on(exitOK, "set")

@@ -16,7 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -170,7 +170,7 @@ func (w *writer) compare(t *testing.T) {
 // While people write, a cluster grows, shrinks, gets new machines and addresses, and loses its majority. They were told the first
 // server's address only. With -v it says how long they had to wait in each step.
 func TestMembersChangeUnderLoad(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s, token := alone(t)
 	writers := []*writer{newWriter(t, "ada", s.addresses), newWriter(t, "bob", s.addresses)}
@@ -223,7 +223,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 
 // What would harm the cluster, or cannot work, is refused with the way out.
 func TestChangesThatAreRefused(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s, token := alone(t)
 	n1, spare := "--data="+s.dirs[0], "--data="+t.TempDir()
@@ -276,7 +276,7 @@ func TestJoinNeedsItsCode(t *testing.T) {
 
 // A server was away while both others were replaced, and comes back at a new address. It says whom it cannot reach; --peer helps.
 func TestServerThatWasAway(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	s.level()
@@ -297,7 +297,7 @@ func TestServerThatWasAway(t *testing.T) {
 
 // A directory that is copied while its server runs, and started elsewhere, does not displace that server.
 func TestCopyOfRunningServer(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)

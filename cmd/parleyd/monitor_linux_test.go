@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/monitor"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -34,7 +34,7 @@ func wantNil(t *testing.T, err error) {
 
 // Backups come by themselves, and only this server's oldest go. A failure shows in status.
 func TestBackupSchedule(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s, dir := found(t, 1), filepath.Join(t.TempDir(), "backups")
 	wantNil(t, os.WriteFile(dir, nil, 0o600))

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -74,7 +74,7 @@ func (s span) String() string { return [...]string{"once", "for a stretch", "for
 // System calls on the files of a server fail, while it starts or while it runs: the others go on, and so does the server,
 // by itself, once its disk is well. It names the cause. Nothing acknowledged is lost, and nothing is called damaged.
 func TestFailingCalls(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)
@@ -360,7 +360,7 @@ func filesOf(t testing.TB, dir string) []string {
 // All servers meet a short outage of reads while they start, one after the other, and then their disks are well. Nobody
 // has what a server throws away then: all rows and entries are still there, on each of them.
 func TestReadsFailAtEveryStart(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -47,7 +47,7 @@ func as(user uint32, program string, args ...string) *exec.Cmd {
 // Whatever root does with a server's directory, everything in it belongs to the directory's owner, who can run the server. What
 // a file system has in its root is not the server's: it stays root's, and keeps nobody from anything.
 func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	dir, program := shared(t)
 	data := filepath.Join(dir, "n1")
 	if err := errors.Join(os.MkdirAll(filepath.Join(data, "lost+found"), 0o700), os.Chown(data, nobody, nobody)); err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -41,7 +41,7 @@ func TestInitTeam(t *testing.T) {
 
 // A server that joins a team makes backups and refuses short passwords without any flag, and follows parleyd set. Its own flags win.
 func TestTeamSettingsReachServersThatJoin(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*server{nil}}
 	t.Cleanup(s.close)

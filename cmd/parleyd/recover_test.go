@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -22,7 +22,7 @@ import (
 // Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there once.
 // It passes over the two when they come back while it is down.
 func TestRecoverAfterLosingTheMajority(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}, FollowRestore: true})

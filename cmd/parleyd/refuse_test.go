@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -24,7 +24,7 @@ func says(t *testing.T, code int, text string, args ...string) {
 
 // What is dangerous or makes no sense is refused, with the reason and what to do.
 func TestRefusals(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3)
 	other := found(t, 3)
@@ -68,7 +68,7 @@ func TestRefusals(t *testing.T) {
 // A server whose directory was wiped and made again under its old name has forgotten what it
 // promised: the others do not listen to it, and go on without it.
 func TestWipedDirectoryRefused(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.startAll()
@@ -105,7 +105,7 @@ func (s *servers) refused(i int, why string) {
 // An older copy of a server's directory is put back, and opened until its boot number gives nothing away. The
 // server finds out from the others, ends, and does not start again; the others go on. With its newest directory it is back.
 func TestRestoredDirectoryRefused(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.startAll()
@@ -148,7 +148,7 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 
 // A copy of a directory that is started beside the original ends, and the original does not.
 func TestTwinRefused(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	twin := filepath.Join(t.TempDir(), "twin")
@@ -165,7 +165,7 @@ func TestTwinRefused(t *testing.T) {
 
 // A server of another cluster at a member's address is not listened to, and not listening.
 func TestForeignPeerRefused(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open")
 	other := found(t, 3, "--auth", "open")

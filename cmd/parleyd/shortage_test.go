@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -18,7 +18,7 @@ import (
 
 // A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the WAL (-shm) can be made.
 func TestStartOnAFullDisk(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.dirs[0] = onSmallDisk(t, s.dirs[0])

@@ -12,14 +12,14 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // A server that was stopped or killed right after its last answer has acknowledged more than its rows hold, and more than
 // it knew to be committed. A backup of it has all of that, and changes nothing in its directory.
 func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		s := cluster(t, 1)
@@ -54,7 +54,7 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 
 // One of several servers may be behind the others. Its backup says where it ends and who has more.
 func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	s.leader()

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -71,7 +71,7 @@ func (s *servers) warns(i int, text string, want bool) {
 // n3 is recovered twice, the second time at a new address. n1 stops, stays off when the successor is away, tells n2, and
 // keeps its data. If it is recovered too, both clusters run, and warn.
 func TestOldServersStopForGood(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := downCluster(t)
 	s.on(2, "recover")
@@ -98,7 +98,7 @@ func TestOldServersStopForGood(t *testing.T) {
 
 // A backup that is restored at a member's address stops the old servers when they return, before they elect a leader.
 func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := downCluster(t)
 	file := filepath.Join(t.TempDir(), "backup")
@@ -111,7 +111,7 @@ func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
 
 // Neither a recovered copy nor a backup at the address of a member that is down stops a cluster that runs, also after its restart.
 func TestDrillsStopNobody(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := downCluster(t)
 	file := filepath.Join(t.TempDir(), "backup")

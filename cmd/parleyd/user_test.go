@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // An operator gives a role. The log shows it, the rows follow from the log, and a restored cluster has the roles, the
 // invites and the registration of its backup.
 func TestUserRoleSurvivesRestore(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	settings := realnettest.Settings()
 	settings.InviteOnly, settings.OpenAuth = true, true

@@ -8,14 +8,14 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
 
 // An administrator hears once that a server is dead, also if the leader changes meanwhile, and once that it is back.
 func TestAdministratorsHearOfADeadServer(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3, "--auth", "open")
 	start := func(i int) { s.launch(i, parleyd("serve", "--data", s.dirs[i], "--warn-after", "2s")) }

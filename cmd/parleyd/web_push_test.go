@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // An operator adds a push service and takes it away again. A restored cluster says that its notifications wait, and a confirmation
 // ends that, although there is no bucket and no domain. No command shows an endpoint.
 func TestWebPushForOperators(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	s, _ := alone(t)
 	s.leader()

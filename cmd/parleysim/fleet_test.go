@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim"
 )
 
 // A fleet sums up what its worlds came to, its canary dies, and the number of workers makes no
 // difference to what it says.
 func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	var first []map[string]any
 	for _, jobs := range []int{1, 3} {
 		r := parleysim(t, "fleet", "--seeds=0-2,5,7", "--each", "--twin", fmt.Sprintf("--jobs=%d", jobs))
@@ -60,7 +60,7 @@ func TestAFleetSpeaksInWords(t *testing.T) {
 
 // If nobody sees the canary's lie, the fleet says that it is blind, whatever else it saw.
 func TestABlindFleetIsNoticed(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	deaf := append(sim.Checkers(), sim.Refusals()...)
 	args := []string{"fleet", "--seeds=1", "--no-checker=" + strings.Join(deaf, ",")}
 	r := parleysim(t, args...)
@@ -74,7 +74,7 @@ func TestABlindFleetIsNoticed(t *testing.T) {
 
 // An interrupted fleet gives the summary of what ran.
 func TestAnInterruptedFleetSumsUp(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out, stderr strings.Builder

@@ -13,7 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/diary"
 	"parley/sim"
 )
@@ -222,7 +222,7 @@ func TestSeedsAreListsOfRanges(t *testing.T) {
 
 // Every moment of a short world is a crash point. With a disk that lies somebody notices, and the plan is kept.
 func TestEveryMomentIsACrashPoint(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	p := sim.Short(1)
 	p.Chaos, p.Ops = p.Chaos/4, p.Ops[:1]
 	good := file(t, "good.json", string(p.Encode()))

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim"
 )
 
@@ -133,7 +133,7 @@ const (
 // A hunt takes a checker's word for a kill, if the seed passes without the mutant. Running out of events,
 // a process that dies and one that hangs are no verdict, and the hunt goes on behind that seed.
 func TestWhatCountsAsAKill(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	passes1, passes2 := strings.Replace(says1, "raft", "", 1), strings.Replace(says2, "digest", "", 1)
 	clean := program(t, "case \"$*\" in *--seeds=1-2*) "+passes1+passes2+";; *--seeds=2*) "+passes2+";; esac\n"+saysEnd)
 	for _, c := range []struct {

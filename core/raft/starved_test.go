@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // starve has a cluster work that gets little of its machines: servers stand still again and again, and saves take
@@ -37,7 +37,7 @@ func (w *world) replaced() time.Duration {
 // Servers that are all slow, but there, do not depose each other again and again. When they are quick again, a
 // leader that falls silent is replaced as fast as ever.
 func TestStarvedServersKeepTheirLeader(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	for _, c := range []struct {
 		name          string
 		stands, fsync time.Duration

@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // alone is a replica that is its own majority, on the reference store. Whatever it asks for happens
@@ -409,7 +409,7 @@ func TestStrangersAreLimitedByAddress(t *testing.T) {
 // Being told to come again costs nothing, and good contacts are not without limit either: each may
 // leave the tombstone of a closed device.
 func TestNoAddressFillsTheRoomForTombstones(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	a := start(t, func(s *chat.Settings) { s.SendPerSec, s.OpenAuth = 5, false })
 	n := uint32(0)
 	signup := func(origin string) (*person, replica.Reply) {

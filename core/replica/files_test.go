@@ -12,7 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // folders are the disks of up to three servers, and a bucket. Jobs take no time.
@@ -290,7 +290,7 @@ func TestStalledChangeDelaysNoUpload(t *testing.T) {
 
 // Files that cannot be fetched do not keep a later one waiting, however many they are.
 func TestUnfetchableFilesStarveNoOthers(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	c := newSharers(t)
 	c.files.fails = pullsFailAt(2)
 	var last *chat.File

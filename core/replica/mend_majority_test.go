@@ -10,7 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // stored is how far a store has come with a log, and which of its entries are damaged.
@@ -112,7 +112,7 @@ func (c *survivors) applies(after raft.Index) bool {
 // have must do: however far each has committed, applied and compacted, all go on if a peer's log reaches to the end of the damage.
 // Nothing of the damaged log is lost. Without such a peer the replica waits, unless it has applied what follows the damage.
 func TestMendingNeedsNoLeader(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	const end = 4
 	log := logOf(1, 1, 1, 1)

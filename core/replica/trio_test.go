@@ -11,7 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // trio is three replicas in one goroutine. What is sent arrives, and what is to be saved is saved, at
@@ -201,7 +201,7 @@ func (c *trio) send(p *crowd) {
 
 // A log that has grown too long is cut a little at a time: whatever a Save drops, everybody waits for.
 func TestTheLogIsCutInPieces(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	c := newTrio(t, 20_000)
 	people := c.signup(1000)
 	for range 30 {
@@ -223,7 +223,7 @@ func TestTheLogIsCutInPieces(t *testing.T) {
 
 // Under load the log is cut in the saves that write rows, and still keeps to its bound.
 func TestTheLogIsCutWithRows(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	for _, load := range []struct {
 		with  bool
 		pause time.Duration // between a hundred sends

@@ -7,7 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // greedy is a server with somebody who has said much to himself, and bob, who has said little. What is read from the
@@ -84,7 +84,7 @@ func TestReadsAreServedInTurn(t *testing.T) {
 // Clients that take no answers hold what the server allows, and no more. When others wait for that memory, and the clients
 // have had time, one of them loses its connection, and the others go on.
 func TestAnswersThatNobodyTakes(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	const most = 4 << 20
 	a, ada, bob := greedy(t, most)
 	people := []*person{ada}

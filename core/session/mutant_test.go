@@ -3,7 +3,7 @@ package session
 import (
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // Bugs planted on purpose: judge must see each of them within a few hundred worlds. A check that
@@ -61,7 +61,7 @@ func (t shortMemory) Record(r Request, result []byte, pos uint64) {
 }
 
 func TestPlantedBugs(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	client := func(bug func(*world, *Client)) func(*world) {
 		return func(w *world) { w.mutate = func(c *Client) { bug(w, c) } }
 	}

@@ -20,7 +20,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/internal/testport"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
@@ -199,7 +199,7 @@ func TestClientUnknown(t *testing.T) {
 
 // Without a server nothing is applied, and the client says just that.
 func TestClientNobodyThere(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	cluster := newFakeCluster(t, 1)
 	cluster.servers[0].kill()

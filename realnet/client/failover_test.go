@@ -6,7 +6,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/wire"
 )
 
@@ -25,7 +25,7 @@ func (c *fakeCluster) hang(server int) {
 
 // A feed leaves a server that hangs, also if the client was given no other address. Its connection is alive, so keepalive is no help.
 func TestFeedLeavesSilentServer(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	cluster := newFakeCluster(t, 3)
 	var feeds []*Feed
@@ -44,7 +44,7 @@ func TestFeedLeavesSilentServer(t *testing.T) {
 
 // A feed stays while no other server does better, and all feeds on a connection share one probe.
 func TestFeedStaysIfAllAreSilent(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	cluster, pool := newFakeCluster(t, 3), NewPool(1, 0)
 	t.Cleanup(func() {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -38,7 +38,7 @@ func buildManualClient(t *testing.T) string {
 
 // The client in the manual signs up, and answers each message once.
 func TestManualClient(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	program := buildManualClient(t)
 	c := realnettest.Start(t, realnettest.Options{Size: 1})

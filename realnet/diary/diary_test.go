@@ -17,7 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -85,7 +85,7 @@ func relive(file []byte, after func(p *Player)) (*Player, error) {
 // The lives of real servers can be had again: every output is what it was. Who does something else is found out,
 // a changed byte is noticed, and a diary that breaks off is good up to there.
 func TestALifeCanBeHadAgain(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	furthest, found := replica.Status{}, 0
 	for i, file := range diaries(t) {
 		p, err := relive(file, nil)

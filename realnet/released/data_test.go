@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/diary"
 	"parley/realnet/realnettest"
 )
@@ -56,7 +56,7 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 
 // Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
 func TestReleasedServersAndPeople(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()

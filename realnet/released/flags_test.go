@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // Every command and flag that the help of a release shows is still there, and each flag has its short form and its default.
 func TestReleasedCommandsAndFlags(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	eachRelease(t, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -33,7 +33,7 @@ var programsOf02 = []program{
 
 // Programs that were written against the packages of a release compile, and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()

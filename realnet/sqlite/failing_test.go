@@ -8,7 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
@@ -19,7 +19,7 @@ import (
 // afterwards: when it is started again, when it goes on and then loses power, and when it loses power
 // at once.
 func TestFailingDisk(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
 	base := sqlite.NewPlatter()

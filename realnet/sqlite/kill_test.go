@@ -12,7 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 const childEnv = "PARLEY_SQLITE_KILL_ME"
@@ -58,7 +58,7 @@ func tryOpen(dir string) (replica.Store, *life, error) {
 
 // A process killed at any moment leaves a prefix of its saves, with all that it said were durable.
 func TestKill(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	if s, _ := opened(t, dir); s.Close() != nil {

@@ -12,7 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 // The first two have the same keys.
@@ -25,7 +25,7 @@ var hotTables = []*row.Table{
 // What is known of rows is what is in the tables, whatever was inserted, put, deleted, opened again
 // and installed before, with room for few of them and for all; and the digest is that of the tables.
 func TestKnownIsTrue(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	parent, err := os.MkdirTemp("/dev/shm", "parley-known-*")
 	if err != nil {
 		parent = t.TempDir()

@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
@@ -214,7 +214,7 @@ func mended(p *sqlite.Platter, want content) error {
 // The disk fails to read something while a damaged entry is looked into. That condemns nothing else: the store does not
 // open, and when the disk reads again only the entry is missing.
 func TestAReadErrorIsNoDamage(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
 	want := tr.states[len(tr.states)-1]

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
@@ -20,7 +20,7 @@ var rotStride = flag.Int("rot", 397, "TestRot flips every so manieth bit of ever
 // Whichever bit of whichever file rots, whether its saves are in the WAL or in the database, the store is what it was, or
 // says that it is damaged and what to do. It is never another one.
 func TestRot(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
 	for _, end := range []string{"database", "WAL"} {
 		t.Run(end, func(t *testing.T) {

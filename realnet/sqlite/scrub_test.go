@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
 // The scrubber comes by everything in pieces, and finds what has changed behind the store's back, however
 // the pieces fall, and also what is missing altogether.
 func TestScrub(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	for _, c := range damages {
 		if c.verdict == sqlite.LostTail {
 			continue

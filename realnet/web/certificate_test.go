@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -156,7 +156,7 @@ func TestCertificateDates(t *testing.T) {
 
 // Status shows an expired certificate, and a renewal that cannot be used. Both warnings end with a good renewal.
 func TestCertificateWarningEndsWithRenewal(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	old, renewed := issue(t, "old", nil, -90*day, -day), issue(t, "new", nil, -day, 90*day)
 	cfg := saved(t, old.certPEM(), old.keyPEM())

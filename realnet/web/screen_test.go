@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -24,7 +24,7 @@ func (s *testSocket) readUntil(text string) (all string) {
 
 // A page gets typists only of what is on its screen, and reactions of all. One that says nothing of its screen, as that of 0.2, gets both.
 func TestScreenLeavesOutTypists(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{})
 	c.Upgraded()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 var (
@@ -23,7 +23,7 @@ var (
 //	go test ./sim/explore -run TestScope -count=1 -v -scope='a rival and a read'
 //	go test ./sim/explore -run TestScope -count=1 -v -scope=new -set=nodes=3,timeouts=1,crashes=1
 func TestScope(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	for _, s := range chosen(t) {
 		for pair := range strings.SplitSeq(*setFlag, ",") {
 			if field, value, ok := strings.Cut(pair, "="); ok {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/slow"
+	"parley/internal/tier"
 )
 
 var seeds = flag.Uint64("seeds", 128, "how many worlds; each 64 have all combinations of faults")
@@ -185,7 +185,7 @@ func TestRollbackScripts(t *testing.T) {
 
 // The worlds notice each of these changes to outbox.js.
 func TestPagePlantedBugs(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	for _, bug := range []struct {
 		name, right, wrong, noticed string
 		faults                      uint64

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -7,11 +9,12 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // The link that dev prints makes an administrator. Her links work in a browser and in parley join, and she sees a server fail.
 func TestInvitesAndTheClusterView(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3, "--registration", "invite")
 	ada := open(t, c.url).signUp("ada")
 	ada.until("location.pathname === '/'") // the code is gone from the address
@@ -49,7 +52,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 
 // A server that knows the public name of its page prints invites as links.
 func TestInviteIsALink(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	c.stop()
 	c.restart(1, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example/")
@@ -60,7 +63,7 @@ func TestInviteIsALink(t *testing.T) {
 
 // A second device is told that it ends the first one's session, and can change that.
 func TestSecondDevice(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	first, second := open(t, c.url).signUp("ada"), open(t, c.url)
 	c.makeAdmin("ada")
@@ -79,7 +82,7 @@ func TestSecondDevice(t *testing.T) {
 
 // A refused text is kept. A wrong password holds up nothing. Signing out and deleting end the session.
 func TestRefusalsAndOwnAccount(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	c.person(chat.Signup{Name: "bob"}).say("ada", "hi")

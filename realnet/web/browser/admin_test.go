@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -11,6 +13,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -31,7 +34,7 @@ func (c *cluster) give(cmd chat.Command) {
 
 // startTeam gives a cluster that allows several devices, and the page of its administrator ada.
 func startTeam(t *testing.T, size int) (*cluster, *tab) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, size)
 	realnettest.Until(t, "a setting to be taken", func() bool { // not before the servers have told each other their versions
 		_, err := realnet.Operate(t.Context(), c.dir(1), chat.Set{Name: "login-policy", Value: "multi"})
@@ -292,7 +295,7 @@ func TestAdministrationByKeyboardAndBack(t *testing.T) {
 // A member never fetches the administration. If one of its files fails, the page says so and tries again when asked.
 // An administrator's browser keeps them, so they open while the page's own server is away.
 func TestAdministrationFiles(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	f := startFileProxy(t, c)
 	var asked, failing atomic.Bool

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -8,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"parley/internal/tier"
 )
 
 var axePath = flag.String("axe", os.Getenv("PARLEY_AXE"), "axe-core's axe.min.js, which TestLooks then runs on every screen")
@@ -33,7 +37,7 @@ func (p *tab) axeFindings(onlyColours bool) []string {
 
 // axe-core finds faults that are planted: one of its default rules, an experimental one, and one of colours.
 func TestAxeFindsPlantedFaults(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	if *axePath == "" {
 		t.Skip("no axe-core: name its axe.min.js with -axe or in PARLEY_AXE. TestLooks runs without it, too")
 	}

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -6,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // copies is the document, and all that the page stores but files.
@@ -101,7 +104,7 @@ func TestReportAndRemove(t *testing.T) {
 // A text that is taken back leaves a thread that was closed. It also leaves search hits and lists when no event tells of it, as for a
 // room that the user has not joined.
 func TestTakenBackLeavesNoCopy(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	takeBack := func(m chat.Result) { bob.do(chat.Unsend{In: chat.Where{ID: m.Conversation}, Seq: m.Seq}) }

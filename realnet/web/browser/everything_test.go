@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && (slow || nightly)
 
 package browser
 
@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp/kb"
 
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -29,7 +30,7 @@ import (
 //	old=$(mktemp -d) && git archive 1dd9770 | tar -x -C "$old" && go build -C "$old" -o bin/ ./cmd/parley
 //	go test ./realnet/web/browser -count=1 -v -run TestEveryFeatureWhileLeadersAreKilled -all -released="$old/bin"
 func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	if *releasedDir == "" {
 		t.Skip(".ci/promises builds the released commands and runs this test")
 	}

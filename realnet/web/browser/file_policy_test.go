@@ -1,11 +1,17 @@
+//go:build slow || nightly
+
 package browser
 
-import "testing"
+import (
+	"testing"
+
+	"parley/internal/tier"
+)
 
 // Under its sandbox policy, a picture still shows in a tab of its own, and sound still plays there. The page loads both from another
 // server, but only with CORS, which tells that server who asks.
 func TestFilesUnderTheirPolicy(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	ada := open(t, c.url).signUp("ada")
 	ada.onlyInChromium()

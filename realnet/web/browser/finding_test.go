@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -11,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // offers waits for exactly these options. The one that the focused field names as active has a star in front.
@@ -37,7 +40,7 @@ func (p *tab) lookIfAsked(scene string) {
 // Ctrl+K jumps, also without a server, and searches with filters in the browser's time zone. Escape marks a conversation as read
 // once it has nothing to close.
 func TestSwitcherFiltersAndEscape(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	again := c.serveAlone()
 	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
@@ -130,7 +133,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 
 // The composer offers members first, rooms and emoji. That works with keys, and with a finger and a keyboard that only composes text.
 func TestComposerOffersNames(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
 	c.person(chat.Signup{Name: "bea"})

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -6,6 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/chat/texttest"
+	"parley/internal/tier"
 )
 
 // asSeen renders a text, and writes the elements as the table of examples does. It gives a label's whole address, of which the page
@@ -36,7 +39,7 @@ const asSeen = `await (async () => {
 
 // The page shows the examples as the table says. It fetches the emoji when a text needs them, and names lead to their rooms and people.
 func TestPageShowsExamples(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada, bob := withSecret(t, startCluster(t, 1))
 	const fetched = "performance.getEntriesByType('resource').filter((e) => e.name.endsWith('/emoji.json')).length"
 	ada.until("performance.setResourceTimingBufferSize(10000), true") // the page's own files nearly fill the usual 250

@@ -1,13 +1,17 @@
+//go:build slow || nightly
+
 package browser
 
 import (
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // The page takes an invite that mail has wrapped, and highlights what the index has found.
 func TestWrappedInviteAndHighlights(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1, "--registration", "invite")
 	cut := len(c.url) - 10
 	ada := open(t, c.url[:cut]) // what a click on the first line opens

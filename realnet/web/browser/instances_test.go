@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -6,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // addSecond puts a second timeline and composer beside the page's own. window.showSecond opens a room in them.
@@ -59,7 +62,7 @@ func twoPanes(t *testing.T, c *cluster) (first, second pane) {
 
 // Two timelines have their own rows, scroll position and selection, in the same room and in different ones.
 func TestTwoTimelines(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	first, second := twoPanes(t, c)
 	ada, bob, side := first.tab, c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#side"}

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -6,11 +8,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // The page names the limit that refuses something. It leaves the rooms of one inviter, and archives those of one creator.
 func TestLimitsAndCleaning(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	c.makeAdmin("ada")

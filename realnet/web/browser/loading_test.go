@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -19,6 +21,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -145,7 +148,7 @@ const wakeUp = `((now) => {
 
 // While a file fails, the page names it and does not reload. When the file is back, the page starts, with its address whole.
 func TestFileFailsToLoad(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	cluster := startCluster(t, 1)
 	f := startFileProxy(t, cluster)
 	half := f.edited(func(body []byte) []byte { return body[:len(body)/2] })
@@ -197,7 +200,7 @@ func (w wrongType) WriteHeader(status int) {
 
 // A browser that lacks or forbids something gets a sentence that names it.
 func TestBrowserCannotRunThePage(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	const blocked = `Object.defineProperty(window, '%s', {configurable: true, get() { throw new DOMException('denied', 'SecurityError'); }});`
 	for says, script := range map[string]string{
@@ -226,7 +229,7 @@ func TestBrowserCannotRunThePage(t *testing.T) {
 
 // With its files kept, the page opens under any of its addresses while they cannot be fetched. Without any server it says so.
 func TestReloadNeedsNoFiles(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	f := startFileProxy(t, c)
 	ada := open(t, f.url).signUp("ada")
@@ -249,7 +252,7 @@ func TestReloadNeedsNoFiles(t *testing.T) {
 // A tab keeps its version while a proxy answers with two. It takes the new one when nothing is open, with its draft, and does not go
 // back when the proxy does. A reload by the user does.
 func TestTabTakesNewVersion(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	for name, script := range map[string]string{"worker": "", "no worker": "delete Navigator.prototype.serviceWorker;"} {
 		t.Run(name, func(t *testing.T) {
 			f := startFileProxy(t, startCluster(t, 1))
@@ -293,7 +296,7 @@ func TestTabTakesNewVersion(t *testing.T) {
 
 // A tab that is shown again soon does not ask for the version. One that has connected anew asks when its timer ends, and not at once.
 func TestTabAsksForVersionAfterReconnect(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	f := startFileProxy(t, startCluster(t, 1))
 	f.answer(f.version("first"))
 	ada := openWith(t, f.url, `const later = setTimeout, request = navigator.locks.request.bind(navigator.locks), Socket = WebSocket;
@@ -317,7 +320,7 @@ func TestTabAsksForVersionAfterReconnect(t *testing.T) {
 
 // A tab gets the files that it loads on demand although most answers come from servers of another version.
 func TestFilesOnDemandMeetTwoVersions(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	f := startFileProxy(t, startCluster(t, 1))
 	first, second := f.version("first"), f.version("second")
 	var asked atomic.Int32
@@ -335,7 +338,7 @@ func TestFilesOnDemandMeetTwoVersions(t *testing.T) {
 
 // A first visit during a rolling upgrade ends with all files of one version.
 func TestFirstVisitMeetsTwoVersions(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	f := startFileProxy(t, startCluster(t, 1))
 	f.answer(inTurns(f.version("first"), f.version("second")))
 	ada := openWith(t, f.url, quickRetries).signUp("ada")
@@ -345,7 +348,7 @@ func TestFirstVisitMeetsTwoVersions(t *testing.T) {
 
 // The page asks for lasting storage when the user has sent a text, and only once.
 func TestStoragePersists(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada := openWith(t, startCluster(t, 1).url, "window.asked = 0; navigator.storage.persist = async () => !++window.asked;").signUp("ada")
 	ada.until("window.asked === 0")
 	ada.say("one")

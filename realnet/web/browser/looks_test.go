@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -12,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 var shots = flag.String("shots", "", "directory for the screenshots of TestLooks")
@@ -65,7 +68,7 @@ func (p *tab) lookBehind(scene, text string, labels ...string) {
 
 // Every scene fits into 360 pixels, has enough contrast, and names its controls. With -axe, axe-core finds nothing in it.
 func TestLooks(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	ada := open(t, c.url)
 	ada.sees("h1", "Create")

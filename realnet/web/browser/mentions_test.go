@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -7,12 +9,13 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // Replies notify followers and those mentioned. With "Mentions only", @channel, @here and a quoted reply do too. The lists and the
 // search lead to each message, and the count of threads with news outlasts a reload.
 func TestMentionsAndFollowedThreads(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	bob := c.named("bob", "Bob Okafor")
 	ada := open(t, c.url).signUp("ada")
@@ -85,7 +88,7 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 
 // The lists of names know display names, groups, and rooms in any script and by old names. A large room asks before @channel.
 func TestNamesAndBroadcasts(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	bob := c.person(chat.Signup{Name: "bob"})
 	c.named("zm", "Zoë Müller")

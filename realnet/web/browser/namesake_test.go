@@ -1,14 +1,17 @@
+//go:build slow || nightly
+
 package browser
 
 import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // The page warns of a namesake before anything is written to it, and asks before it is added to a room.
 func TestPageWarnsOfANamesake(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	c.person(chat.Signup{Name: "kim"}).do(chat.DeleteAccount{}, password)

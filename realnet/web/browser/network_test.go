@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -16,6 +18,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"parley/internal/tier"
 )
 
 // The names that .ci/isolate provides. Each server also has one below sharedName.
@@ -29,7 +33,7 @@ func isolated() bool {
 
 func onlyIsolated(t testing.TB) {
 	if !isolated() {
-		t.Skip("needs a network of its own: run it through .ci/isolate")
+		tier.Lacks(t, "a network of its own: run it through .ci/isolate")
 	}
 }
 

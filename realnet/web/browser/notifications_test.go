@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -10,6 +12,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -86,7 +89,7 @@ func (p *tab) withFakePush(url string, s *pushService) *tab {
 // A device subscribes from the offer, and says what fails. Its tabs replace a lost subscription once. It notifies by itself only
 // while it has no Web Push, and signing out ends the subscription.
 func TestSubscribing(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c, service := startCluster(t, 1), startPushService(t)
 	c.give(chat.Set{Name: "push-delay", Value: "1s"})
 	bob := c.person(chat.Signup{Name: "bob"})
@@ -151,7 +154,7 @@ func TestSubscribing(t *testing.T) {
 
 // Where subscribing never ends, the page notifies by itself. It follows the account's settings, which take over the browser's own choices.
 func TestSettingsOfNotifications(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c, service := startCluster(t, 1), startPushService(t)
 	c.give(chat.Set{Name: "push-hosts", Value: service.url})
 	bob := c.person(chat.Signup{Name: "bob"})
@@ -222,7 +225,7 @@ func TestSettingsOfNotifications(t *testing.T) {
 // On a phone a thread covers its conversation. A mention that is read there is not pushed, whether or not one follows the thread.
 // Cluster shows what a push service has answered.
 func TestReadingAThreadStopsItsPush(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c, service := startCluster(t, 1), startPushService(t)
 	c.give(chat.Set{Name: "push-delay", Value: "1h"})
 	c.give(chat.Set{Name: "push-hosts", Value: service.url})

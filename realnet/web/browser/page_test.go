@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -12,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -33,7 +36,7 @@ func TestTalkWhileTheLeaderIsKilled(t *testing.T) {
 
 // What is written without a majority survives a reload, shows in a second tab, and is sent once.
 func TestReloadAndSecondTab(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	ada := open(t, c.url).signUp("ada")
 	second := ada.another(c.url)
@@ -63,7 +66,7 @@ func TestReloadAndSecondTab(t *testing.T) {
 
 // A page that has slept through a restart of its server shows what was said and changed meanwhile.
 func TestSleepAndWake(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
@@ -88,7 +91,7 @@ func (p *tab) allAnswered() {
 
 // A browser that has lost its storage, but not its cookie, finds its next number.
 func TestLostStorage(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	ada.say("same")
@@ -103,7 +106,7 @@ func TestLostStorage(t *testing.T) {
 
 // A damaged address opens the last conversation.
 func TestDamagedAddress(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	open(t, c.url+"/#/c/-1").signUp("ada")
 }
@@ -112,7 +115,7 @@ const markup = `<img src=x onerror="alert(1)"><script>alert(2)</script>&amp;`
 
 // Markup stays text in names, messages, quotes, topics, search results and the labels of devices.
 func TestMarkupStaysText(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url)
 	asText := func(css string) {
@@ -167,7 +170,7 @@ func (p *tab) findsInTheEnd(expression string, args ...any) {
 
 // Counts, mentions, notifications and the line for new messages follow what was read, and what is muted.
 func TestUnreadAndNotifications(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	title := func(want string) { t.Helper(); ada.until("document.title === $[0] + ' · Parley'", want) }
@@ -207,7 +210,7 @@ func TestUnreadAndNotifications(t *testing.T) {
 
 // A private room from its creation to a member's removal, with edits; then a public one that is read before it is joined.
 func TestRoomsAndEdits(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	ada.click("Find or create a room")
@@ -254,7 +257,7 @@ func TestRoomsAndEdits(t *testing.T) {
 
 // A long room is read from end to end through a window without gaps. Search leads into its middle.
 func TestLongRoom(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	ada.do(chromedp.Navigate(c.url + "/icon.svg"))
@@ -277,7 +280,7 @@ func TestLongRoom(t *testing.T) {
 
 // Signing up, finding somebody, writing, replying and editing need no mouse.
 func TestKeyboardAlone(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	c.person(chat.Signup{Name: "bob"})
 	ada := open(t, c.url)

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -8,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // named signs somebody up with a display name.
@@ -42,7 +45,7 @@ func (p *tab) tabTo(label string) {
 
 // A full name becomes the display name. The form proposes an account name, another if that is taken, and asks if it cannot.
 func TestSignUpWithAFullName(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	c.person(chat.Signup{Name: "zoe.muller"})
 	zoe := open(t, c.url)
@@ -70,7 +73,7 @@ func TestSignUpWithAFullName(t *testing.T) {
 
 // A label has the account's name exactly where a display name could be taken for somebody else. It follows a change.
 func TestAlikeNamesShowTheAccount(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	for i, displayName := range []string{"Grace Hopper", "Ольга Петрова", "山田 花子", "Zoë 🎉"} {
 		c.named(fmt.Sprint("plain", i), displayName)
@@ -117,7 +120,7 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 
 // What people say of themselves stays text, within its line, and in its own direction.
 func TestProfileStaysText(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	tall := "Z" + strings.Repeat("\u0301\u0316", 35)
 	c.named("long", strings.Repeat("W", 80)).say("long", "a note")
@@ -161,7 +164,7 @@ func TestProfileStaysText(t *testing.T) {
 
 // With the keyboard alone, somebody chooses people and writes to them. The same people get the same group, and nine are the most.
 func TestGroupByKeyboard(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	bob := c.named("Bob", "Bob Stone")
 	c.named("cy", "Çy Young")
@@ -216,7 +219,7 @@ func TestGroupByKeyboard(t *testing.T) {
 // A group closes when one of its people goes. It does not take the place of a new group with the same names, and it offers no text
 // field after one has left it.
 func TestClosedGroup(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, cy := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "cy"})
 	c.person(chat.Signup{Name: "bob"})
@@ -284,7 +287,7 @@ func TestGuestOnAPhone(t *testing.T) {
 
 // An owner renames a room, frees its old name, shares its history, and brings it back from the archive. A member sees what holds.
 func TestRoomSettings(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	ada.clicks("Find or create a room", "Create a room", "Private")

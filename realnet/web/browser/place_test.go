@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -8,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 const (
@@ -73,7 +76,7 @@ func (p *tab) isOnline(want bool) {
 
 // The newest message stays in sight, whatever takes room from the list. A window without the focus reads nothing.
 func TestNewMessagesAreNotMissed(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	bob.fill("#general", 30)
@@ -113,7 +116,7 @@ func TestNewMessagesAreNotMissed(t *testing.T) {
 
 // Who mentions somebody that is not in the room is told, and can add them.
 func TestMentionOfSomebodyElsewhere(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	for _, name := range []string{"Cy", "dan", "eve"} {
@@ -138,7 +141,7 @@ func TestMentionOfSomebodyElsewhere(t *testing.T) {
 
 // Without a connection all that was shown stays, and actions answer at once. Afterwards the page tells what it has missed.
 func TestWhileTheConnectionIsAway(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
@@ -185,7 +188,7 @@ func TestWhileTheConnectionIsAway(t *testing.T) {
 
 // The cache keeps a screen of every conversation before it drops one, and never more than its limit.
 func TestCacheIsBounded(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
 	const fill = `await import('/cache.js').then(({ cache, cached }) => {
 		const rooms = Array.from({ length: $[0] }, (_, i) => ({ id: 100 + i, first: 1 }));
@@ -204,7 +207,7 @@ func TestCacheIsBounded(t *testing.T) {
 
 // Drafts, replies and edits outlast another room and a reload, and all tabs share them. Signing out leaves nothing of them.
 func TestDraftsAreKept(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#ops", "ada")
@@ -258,7 +261,7 @@ func TestDraftsAreKept(t *testing.T) {
 
 // After a restore, a stored reply or edit does not reach the message that has the number of a lost one. Nor does a thread's draft.
 func TestStoredTargetsAfterARestore(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
@@ -298,7 +301,7 @@ func TestStoredTargetsAfterARestore(t *testing.T) {
 
 // Another room, Back and a reload return to where the user was reading. Search keeps its words and hits. A link leads to its message.
 func TestPlaceIsKept(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#ops", "ada")
@@ -335,7 +338,7 @@ func TestPlaceIsKept(t *testing.T) {
 
 // A reload returns to the same pixel although the line "New messages" has moved from above the place to below it.
 func TestPlaceIsKeptAmongUnreadMessages(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	ada.sees(".beginning", "Say hello")
@@ -351,7 +354,7 @@ func TestPlaceIsKeptAmongUnreadMessages(t *testing.T) {
 
 // Shortcuts work wherever the focus is, but not behind a dialog. Keys of an input method do nothing else.
 func TestKeysWithTheFocusAnywhere(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
 	c.person(chat.Signup{Name: "bob"}).createRoom("#ops", "ada")
@@ -390,7 +393,7 @@ func TestKeysWithTheFocusAnywhere(t *testing.T) {
 // After a rollback, neither a stored reply nor a pending one reaches the message that has the number of a lost one.
 // The texts for a lost room do not reach the room that has its id.
 func TestTargetsAfterARollback(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})

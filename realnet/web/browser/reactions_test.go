@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -9,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -29,7 +32,7 @@ func (p *tab) outboxIsEmpty() {
 // A reaction shows at once and counts once, also if the leader is killed under it, and if it waits for a majority through a reload.
 // Typing shows in its own conversation until the message comes.
 func TestReactionsAcrossKilledLeader(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	// The six seconds of typing end when the test calls expire.
@@ -73,7 +76,7 @@ func TestReactionsAcrossKilledLeader(t *testing.T) {
 
 // Reacting, the picker and pins need no mouse, and no room at 360 pixels. Names stay text.
 func TestReactionsByKeysAndByFinger(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	run(t, program(t, "parleyd"), "set", "max-reactions", "4", "--data", c.dir(1))
 	bob := c.named("bob", markup)
@@ -157,7 +160,7 @@ func TestReactionsByKeysAndByFinger(t *testing.T) {
 
 // A busy room, its lists and its sheet fit into 360 pixels, have enough contrast, and name their controls.
 func TestActivityLooks(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	bob, zoe := c.named("bob", "Bob Okafor"), c.named("zoe", "Zoë Müller")
 	ada := pane{open(t, c.url).signUp("ada"), "#talk"}

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -10,6 +12,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -42,7 +45,7 @@ func (c *cluster) backUp() (restore func()) {
 
 // After a restore the page goes on without a new login, and offers what the backup does not have.
 func TestPageGoesOnAfterARestore(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada := open(t, c.url).signUp("ada")
@@ -68,7 +71,7 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 // A restore gives the ids of uploads to other files. A message that waited in the outbox uploads its file again, and names no old
 // id. A message whose file the browser no longer has cannot be sent again.
 func TestUploadsAfterARestore(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada := open(t, c.url).signUp("ada")
@@ -104,7 +107,7 @@ func TestUploadsAfterARestore(t *testing.T) {
 // After the server was put back to an older copy, open pages say so, show what is there, and offer what is lost.
 // The cluster has passed their positions again by then.
 func TestPageNoticesARollback(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
@@ -153,7 +156,7 @@ func TestPageNoticesARollback(t *testing.T) {
 
 // After a restore, another message gets the number of a lost one. Edits, replies and "Take back" do not reach it.
 func TestRestoreReusesMessageNumbers(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada := open(t, c.url).signUp("ada")
@@ -187,7 +190,7 @@ func TestRestoreReusesMessageNumbers(t *testing.T) {
 
 // An open page goes on after parleyd recover, and under a leader that has joined since.
 func TestPageGoesOnAfterRecoverAndJoin(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	serveAgain := c.serveAlone()
 	second := c.restart(2)

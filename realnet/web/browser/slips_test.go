@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -9,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 var secret = chat.Where{Name: "#secret"}
@@ -68,7 +71,7 @@ func (p *tab) is(expression string, args ...any) {
 
 // A tap presses only what was there before it, and a held or composing Enter presses nothing.
 func TestSlipsPressNothing(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada, bob := withSecret(t, startCluster(t, 1))
 	bob.fill("#secret", 3)
 	ada.becomePhone()
@@ -109,7 +112,7 @@ func TestSlipsPressNothing(t *testing.T) {
 
 // The members of a private room see who comes and goes. The room does not become unread.
 func TestPrivateRoomShowsItsChanges(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := withSecret(t, c)
 	ada.openConversation("#general")
@@ -126,7 +129,7 @@ func TestPrivateRoomShowsItsChanges(t *testing.T) {
 
 // Back closes a dialog, then the list. What was closed in another way costs no step, in either direction.
 func TestBackClosesLayers(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada, _ := withSecret(t, startCluster(t, 1))
 	ada.becomePhone()
 	goes := func(step int, title string, layers int) {
@@ -156,7 +159,7 @@ func TestBackClosesLayers(t *testing.T) {
 
 // Without a connection, dialogs about rooms say so at once. None opens or changes anything when it is back.
 func TestDialogsAnswerWhileOffline(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	again := c.serveAlone()
 	ada, _ := withSecret(t, c)
@@ -183,7 +186,7 @@ func TestDialogsAnswerWhileOffline(t *testing.T) {
 
 // Each line, quote and topic has its own direction, and turns nothing around that stands beside it.
 func TestDirectionsStayInTheirTexts(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada, bob := withSecret(t, startCluster(t, 1))
 	ada.becomePhone()
 	// x is where a character stands, the first of its kind within an element.

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -12,11 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 var (
-	all         = flag.Bool("all", false, "run all browser tests, and fail without a browser")
 	browserName = flag.String("browser", "chromium", "chromium or firefox; in Firefox a test is skipped where it needs the DevTools protocol")
 	patience    = flag.Duration("patience", 2*realnettest.Patience, "how long a page may take to show a fact")
 
@@ -32,12 +34,6 @@ func TestMain(m *testing.M) {
 	m.Run()
 	for _, b := range browsers {
 		b.quit()
-	}
-}
-
-func onlyWithAll(t *testing.T) {
-	if !*all {
-		t.Skip("runs with -all")
 	}
 }
 
@@ -95,12 +91,8 @@ func (b *browser) need(t testing.TB) {
 			path, _ = exec.LookPath(name)
 		}
 	}
-	missing := fmt.Sprintf("no %s: install it, or name it in %s", b.name, b.variable)
-	switch {
-	case path == "" && *all:
-		t.Fatal(missing)
-	case path == "":
-		t.Skip(missing)
+	if path == "" {
+		tier.Lacks(t, "%s: install it, or name it in %s", b.name, b.variable)
 	}
 	b.newProfile, b.stop = b.start(t, path)
 }

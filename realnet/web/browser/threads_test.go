@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -8,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 func (p person) reply(to string, root chat.Result, text string) chat.Result {
@@ -56,7 +59,7 @@ func (p *tab) hasUnreadReplies(root chat.Result, following bool, unread int) {
 // Two people talk in a thread while the leader is killed: one with the keyboard alone, the other on a phone. Each reply is there once,
 // and the room has only the one that was also sent to it.
 func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	adasRoom, adasThread := ada.roomAndThread()
@@ -114,7 +117,7 @@ func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 // A long thread opens with one page, at its end or where its unread replies begin. Links, search hits and a reload lead into it, and the room
 // shows none of it.
 func TestLongThread(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	room, thread := ada.roomAndThread()
@@ -168,7 +171,7 @@ func TestLongThread(t *testing.T) {
 
 // A link to a message is looked up before its room opens. What the page learns of the room meanwhile counts.
 func TestRoomOpensWithItsNewestSummary(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}}).Conversation}
@@ -187,7 +190,7 @@ func TestRoomOpensWithItsNewestSummary(t *testing.T) {
 // What happens in a thread while the page is away is there afterwards. Pending texts and drafts stay with their thread, and with a
 // room that gets another name. A newcomer is told that the thread's beginning is not for them. Groups have threads too.
 func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
@@ -247,7 +250,7 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 
 // A busy room with an open thread fits into 360 pixels, has enough contrast, and names its controls.
 func TestLooksOfThreads(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	_, thread := ada.roomAndThread()

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -7,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // laterServer stands between the page and its WebSocket, and plays a server of a later version. Before each frame it sends one of a
@@ -40,7 +43,7 @@ window.WebSocket = class extends WebSocket {
 
 // The page skips frames, pushes and events that it does not know. It acknowledges such an event, and keeps its connection.
 func TestPageSkipsUnknownEvents(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	devtools(ada, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, laterServer)

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -11,6 +13,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // place is in every piece of metadata that tells a location, and harmless in those that must stay.
@@ -95,7 +99,7 @@ func pngWithLocation(t testing.TB) []byte {
 
 // What servers get of a photo or a video has no location, and the same length, pixels, orientation and camera. Other files stay as they are.
 func TestLocationIsRemoved(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
 	room, _ := ada.roomAndThread()
 	exif := exifWithLocation(binary.LittleEndian)

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -24,6 +26,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // diskFile is a file that a user has.
@@ -147,7 +150,7 @@ const lastUpload = `await import('/v/' + Start.version + '/upload_store.js').the
 
 // Files are pasted, chosen and dropped, in a room and in a thread. They stay with their draft, and an edit changes only the text.
 func TestSendFiles(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	room, thread := ada.roomAndThread()
@@ -197,7 +200,7 @@ func TestSendFiles(t *testing.T) {
 // Each refusal names its files and says what to do. A message whose upload is refused keeps its text and its other files.
 // Signing out deletes what the browser has kept.
 func TestRefusedFiles(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	set := func(name, to string) { run(t, program(t, "parleyd"), "set", name, to, "--data", c.dir(1)) }
 	set("max-file", "1MiB")
@@ -285,7 +288,7 @@ func TestRefusedFiles(t *testing.T) {
 // A message is sent while its file is on its way. It outlasts a reload, and the death of the page's server in the middle of the upload,
 // and is there once although two tabs are open. A later text does not wait for it, and a cancelled one leaves nothing behind.
 func TestUploadWhileTheServerIsKilled(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	leader := c.leader()
 	ada := open(t, c.pageOf(leader)).signUp("ada")
@@ -321,7 +324,7 @@ func TestUploadWhileTheServerIsKilled(t *testing.T) {
 
 // The tray, its refusals, the place for a drop and pending messages fit a phone, have enough contrast, and name their controls.
 func TestLooksOfUploads(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	room, thread := ada.roomAndThread()

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -5,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -12,7 +15,7 @@ import (
 // Firefox shows a mention while no tab of Parley is open, although the leader is killed between the message and its push.
 // It shows nothing for a message that was read on another device.
 func TestPushWhileTheLeaderIsKilled(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	firefox := startPushFirefox(t)
 	c := startCluster(t, 3)
 	set := func(node int, name, value string) {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package browser
 
 import (
@@ -18,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -118,7 +121,7 @@ func pushOf(account int, conversation, seq uint64, body string) string {
 
 // Every push shows something, also while the server is silent. Only news makes a sound, replaces a text, and sets the badge.
 func TestWorkerShowsEveryPush(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	p := openPushed(t, startCluster(t, 1))
 	p.deliver(pushOf(p.uid, 1, 1, "one"), "one!")
 	p.deliver(pushOf(p.uid, 1, 3, "three"), "three!")
@@ -152,7 +155,7 @@ func TestWorkerShowsEveryPush(t *testing.T) {
 
 // A tap opens its message: in an open tab without a reload, or else in a new window. It does so only here, and only for its account.
 func TestTapOpensItsMessage(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	p := openPushed(t, c)
 	m := c.person(chat.Signup{Name: "bob"}).say("ada", "hello")
@@ -203,7 +206,7 @@ func TestTapOpensItsMessage(t *testing.T) {
 
 // The open page counts on its icon. Signing out clears that, and what the worker has noted.
 func TestBadgeFollowsThePage(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	p := openPushed(t, c)
 	bob := c.person(chat.Signup{Name: "bob"})
@@ -224,7 +227,7 @@ func TestBadgeFollowsThePage(t *testing.T) {
 
 // An open tab replaces an older worker. A subscription that the browser ends is renewed. A proxy's own page ends none.
 func TestWorkerIsKeptUpToDate(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	p := openPushed(t, startCluster(t, 1))
 	value[bool](p.tab, "window.older = (await navigator.serviceWorker.ready).active, true")
 	p.proxy.answer(p.proxy.workerWith(desktop + "// a later version\n"))
@@ -260,7 +263,7 @@ const covered = `all('h1, h2, button, textarea, input, #toast p, .typing').filte
 
 // No text or control lies under a phone's notch or bars, upright or on its side.
 func TestSafeAreas(t *testing.T) {
-	onlyWithAll(t)
+	tier.Nightly(t, "page")
 	p := open(t, startCluster(t, 1).url)
 	look := func(scene string) {
 		t.Helper()

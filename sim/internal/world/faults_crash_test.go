@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -50,7 +50,7 @@ func TestWallClocksJump(t *testing.T) {
 
 // What clients see is the same whatever wall clocks show.
 func TestWallClocksDecideNothing(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	seen := func(p plan.Plan) string {
 		r := run(p)

@@ -7,7 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"
@@ -39,7 +39,7 @@ func secondPhase(exiles []plan.Exile, plant func(w *World)) *World {
 
 // With any of the things that can be wrong for good the core pays what it owes, and then all heals.
 func TestTheCoreLivesWithAnyExile(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	for _, how := range []plan.Wrong{plan.Down, plan.Asleep, plan.CutOff, plan.Mute, plan.HardOfHearing, plan.Bridged, plan.Whispers, plan.FarOff, plan.WornDisk} {
 		for _, on := range []plan.Target{plan.TheLeader, "n5"} {

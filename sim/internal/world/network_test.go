@@ -8,7 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/slow"
+	"parley/internal/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -164,7 +164,7 @@ func TestASwizzleEndsOtherwiseThanItBegan(t *testing.T) {
 // Datagrams overtake each other, packets of streams do not; and of a connection that breaks nothing
 // that was under way arrives.
 func TestStreamsKeepTheirOrder(t *testing.T) {
-	slow.Test(t)
+	tier.Slow(t)
 	t.Parallel()
 	overtaken := map[bool]int{}
 	for seed := range uint64(12) {

@@ -1,0 +1,82 @@
+// Package tier lets a test say when it runs. A build tag chooses one of three tiers, and each includes those above it:
+//
+//	go test ./...                  plain: the tests that name no tier. They are quick, and need only Go
+//	go test -tags slow ./...       slow: what else .ci/run tries for each change
+//	go test -tags nightly ./...    nightly: all the rest, which .ci/nightly runs in parts
+//
+// A test calls Slow, Nightly or Again in its own body, outside any condition, because CI finds the calls by reading the source.
+package tier
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Slow puts a test into the slow tier.
+func Slow(t testing.TB) {
+	t.Helper()
+	if !hasTag("slow") && !hasTag("nightly") && !isNamed(t) {
+		t.Skip("it runs with -tags slow")
+	}
+}
+
+// Nightly puts a test into the nightly tier, and into a part of .ci/nightly.
+func Nightly(t testing.TB, part string) {
+	t.Helper()
+	if !hasTag("nightly") && !isNamed(t) {
+		t.Skipf("it runs with -tags nightly, or .ci/nightly %s", part)
+	}
+}
+
+// Again has a part of .ci/nightly run a test or a benchmark too, for example at a larger Size or in another browser.
+// The test stays in its tier, so the call itself does nothing.
+func Again(_ testing.TB, part string) {}
+
+// Size returns nightly in the nightly tier, and usual in the others.
+func Size[T any](usual, nightly T) T {
+	if hasTag("nightly") {
+		return nightly
+	}
+	return usual
+}
+
+// Tool returns the path of the first of these programs that is on PATH. If there is none, the test Lacks it.
+func Tool(t testing.TB, names ...string) string {
+	t.Helper()
+	for _, name := range names {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	Lacks(t, "%s on PATH", strings.Join(names, " or "))
+	return ""
+}
+
+// Lacks ends a test for which this machine lacks a tool or a right. The test is skipped at home, and fails in CI,
+// where nobody would notice a skip.
+func Lacks(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatalf("this test needs "+format, args...)
+	}
+	t.Skipf("this test needs "+format, args...)
+}
+
+// hasTag asks the linked program. With a file for each tag, each tier would compile all tests again.
+func hasTag(tag string) bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
+		return s.Key == "-tags" && slices.Contains(strings.Split(s.Value, ","), tag)
+	})
+}
+
+// isNamed reports whether -run has the test's whole name. Somebody who asks for one test must not get an "ok" for a skip.
+func isNamed(t testing.TB) bool {
+	return slices.Contains(regexp.MustCompile(`\w+`).FindAllString(flag.Lookup("test.run").Value.String(), -1), t.Name())
+}
