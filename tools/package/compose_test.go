@@ -1,3 +1,5 @@
+//go:build nightly
+
 package main
 
 import (
@@ -24,8 +26,8 @@ var services = []string{"first", "second", "third"}
 // compose.yaml makes one cluster of three, although containers are killed again and again while they make their servers. The operator
 // gets an invite and the status. A stop of all and a lost volume make nothing twice.
 func TestCompose(t *testing.T) {
-	if *imageFile == "" {
-		t.Skip("it needs -image and -composed: see .ci/package")
+	if *imageFile == "" || *composedFile == "" {
+		t.Fatal("this test needs -image and -composed: run .ci/nightly packages")
 	}
 	if network, _ := os.Readlink("/proc/self/ns/net"); network == "" || network != os.Getenv("PARLEY_ISOLATED") {
 		t.Fatal("the servers have fixed ports: run the test with -exec .ci/isolate")

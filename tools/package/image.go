@@ -51,8 +51,8 @@ func (r *release) imageConfig() v1.Config {
 }
 
 // writeImage writes an archive for docker load and podman load.
-func (r *release) writeImage(w io.Writer, arch, program string) error {
-	files, err := r.imageFiles(program)
+func (r *release) writeImage(w io.Writer, arch, program string, copyright []byte) error {
+	files, err := r.imageFiles(program, copyright)
 	if err != nil {
 		return err
 	}
@@ -74,10 +74,9 @@ func (r *release) writeImage(w io.Writer, arch, program string) error {
 }
 
 // imageFiles gives the only layer. A new named volume gets the owner of the directory that it is mounted on.
-func (r *release) imageFiles(program string) ([]byte, error) {
+func (r *release) imageFiles(program string, copyright []byte) ([]byte, error) {
 	parleyd, err := os.ReadFile(program)
-	license, unread := os.ReadFile("LICENSE")
-	if err := errors.Join(err, unread); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	var layer bytes.Buffer
@@ -101,7 +100,7 @@ func (r *release) imageFiles(program string) ([]byte, error) {
 	add("etc/passwd", 0o644, 0, fmt.Appendf(nil, "root:x:0:0::/:/sbin/nologin\nparley:x:%d:%[1]d::%s:/sbin/nologin\n", imageUser, imageData))
 	add("etc/group", 0o644, 0, fmt.Appendf(nil, "root:x:0:\nparley:x:%d:\n", imageUser))
 	add("etc/ssl/certs/ca-certificates.crt", 0o644, 0, rootCertificates())
-	add("usr/share/doc/"+name+"/copyright", 0o644, 0, license)
+	add("usr/"+copyrightPath, 0o644, 0, copyright)
 	add("usr/bin/parleyd", 0o755, 0, parleyd)
 	err = errors.Join(err, archive.Close())
 	return layer.Bytes(), err
@@ -138,5 +137,9 @@ func (r *release) packImage(base, arch, program string) error {
 		fmt.Fprintf(os.Stderr, "no container image: %s needs shared libraries. Build it with CGO_ENABLED=0\n", program)
 		return nil
 	}
-	return r.create(base+".image.tar", func(w io.Writer) error { return r.writeImage(w, arch, program) })
+	copyright, err := collectLicences(program)
+	if err != nil {
+		return err
+	}
+	return r.create(base+".image.tar", func(w io.Writer) error { return r.writeImage(w, arch, program, copyright) })
 }

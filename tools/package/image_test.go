@@ -43,13 +43,14 @@ func eachFile(t *testing.T, image v1.Image, each func(h *tar.Header, content []b
 }
 
 // The same program gives the same bytes. The image is well formed, has no other program, and knows Let's Encrypt. Its user is not
-// root, and owns only the places for volumes.
+// root, and owns only the places for volumes. It carries the licences.
 func TestImage(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, errors.Join(os.WriteFile("LICENSE", nil, 0o600), os.WriteFile("parleyd", []byte("a program"), 0o600)))
+	must(t, os.WriteFile("parleyd", []byte("a program"), 0o600))
 	r := release{version: "1.2.3", date: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
+	write := func(w io.Writer) error { return r.writeImage(w, "arm64", "parleyd", []byte("the licences")) }
 	var first, second bytes.Buffer
-	must(t, errors.Join(r.writeImage(&first, "arm64", "parleyd"), os.Chtimes("parleyd", r.date, r.date), r.writeImage(&second, "arm64", "parleyd")))
+	must(t, errors.Join(write(&first), os.Chtimes("parleyd", r.date, r.date), write(&second)))
 	if !bytes.Equal(first.Bytes(), second.Bytes()) {
 		t.Error("two runs give different bytes")
 	}
@@ -61,13 +62,16 @@ func TestImage(t *testing.T) {
 	if config.Architecture != "arm64" || config.Config.User != "65532:65532" || !config.Created.Equal(r.date) {
 		t.Errorf("its configuration is %+v", config)
 	}
-	var programs, owned, roots []string
+	var programs, owned, roots, licences []string
 	eachFile(t, image, func(h *tar.Header, content []byte) {
 		if h.Typeflag != tar.TypeDir && h.Mode&0o111 != 0 {
 			programs = append(programs, h.Name)
 		}
 		if h.Uid == imageUser {
 			owned = append(owned, strings.TrimSuffix(h.Name, "/"))
+		}
+		if string(content) == "the licences" {
+			licences = append(licences, h.Name)
 		}
 		for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
 			root, err := x509.ParseCertificate(block.Bytes)
@@ -77,6 +81,9 @@ func TestImage(t *testing.T) {
 	})
 	if !slices.Equal(programs, []string{"usr/bin/parleyd"}) || !slices.Equal(owned, []string{"var/lib/parley", "var/backups/parley", "run/parley"}) {
 		t.Errorf("programs are %q, and the user owns %q", programs, owned)
+	}
+	if !slices.Equal(licences, []string{"usr/share/doc/parley-chat/copyright"}) {
+		t.Errorf("the licences are in %q", licences)
 	}
 	if !slices.Contains(roots, "ISRG Root X1") {
 		t.Errorf("the roots are %q", roots)

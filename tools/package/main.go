@@ -2,7 +2,7 @@
 //
 //	go run -C tools ./package
 //
-// The version, the manual pages and the completion scripts come from the programs themselves.
+// The version, the manual pages, the completion scripts and the list of modules to credit come from the programs themselves.
 package main
 
 import (
@@ -122,7 +122,6 @@ func (r *release) prepare() error {
 	}
 	r.version = strings.TrimPrefix(strings.TrimPrefix(version, "parleyd "), "v")
 	docs := "share/doc/" + name + "/"
-	r.shared = []file{{"LICENSE", docs + "copyright", 0o644}}
 	pages, _ := filepath.Glob("docs/*.md") // a good pattern
 	linked, _ := filepath.Glob("docs/*/*")
 	for _, page := range append(append(pages, linked...), "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md") {
@@ -179,9 +178,21 @@ func (r *release) pack(platform string) error {
 		return err
 	}
 	files := slices.Clone(r.shared)
+	var binaries []string
 	for _, program := range programs {
-		files = append(files, file{filepath.Join(bin, program), "bin/" + program, 0o755})
+		binary := filepath.Join(bin, program)
+		binaries = append(binaries, binary)
+		files = append(files, file{binary, "bin/" + program, 0o755})
 	}
+	copyright, err := collectLicences(binaries...)
+	if err != nil {
+		return err
+	}
+	source := filepath.Join(r.scratch, "copyright")
+	if err := os.WriteFile(source, copyright, 0o644); err != nil {
+		return err
+	}
+	files = append(files, file{source, copyrightPath, 0o644})
 	goos, goarch, _ := strings.Cut(platform, "/")
 	base := strings.Join([]string{name, r.version, goos, goarch}, "_")
 	if goos == "linux" {
