@@ -131,7 +131,7 @@ func (l *lab) build(ctx context.Context, tree, binary string) error {
 // buildArgs trim paths, so that all trees share what is compiled.
 func (l *lab) buildArgs(binary string) []string {
 	if l.testsOf != "" { // there is one tree, and it shares the dependencies with go test
-		return []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", binary, l.testsOf}
+		return []string{"test", "-c", "-tags=slow", "-vet=off", "-ldflags=-s -w", "-o", binary, l.testsOf}
 	}
 	return []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./cmd/parleysim"}
 }
@@ -174,7 +174,7 @@ func (l *lab) made(ctx context.Context, m *mutant, use func(tree string) error) 
 
 // red tells whether a test of the packages fails, of those whose names match.
 func (l *lab) red(ctx context.Context, tree, names string, packages ...string) (bool, []byte) {
-	args := append([]string{"test", "-trimpath", "-short", "-vet=off", "-run", names}, packages...)
+	args := append([]string{"test", "-tags=slow", "-trimpath", "-short", "-vet=off", "-run", names}, packages...)
 	out, err := l.in(ctx, tree, "go", args...)
 	return err != nil, out
 }

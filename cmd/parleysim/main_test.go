@@ -118,6 +118,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 
 // One world is one line; the same world from the plan that was saved goes the same way.
 func TestARunIsALine(t *testing.T) {
+	tier.Slow(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	r := parleysim(t, "run", "--seed=3", "--twin", "--save="+plan)
 	if r.code != exitOK || !strings.HasPrefix(r.out, "seed 3: ") || !strings.HasSuffix(r.out, ": nothing found\n") || strings.Count(r.out, "\n") != 1 {

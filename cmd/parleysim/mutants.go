@@ -20,7 +20,7 @@ import (
 	"parley/sim"
 )
 
-// sentinels are fast to die and of every class, or shown by the docs: what CI can afford.
+// sentinels are fast to die and of every class, or shown by the docs.
 var sentinels = strings.Fields("M01 M17 M21 M23 M33 M38 M39 M48 M55 M56 M59 M62 M670 M700 H2")
 
 // mutantsCommand is `parleysim mutants`.
@@ -32,6 +32,8 @@ type mutantsCommand struct {
 	from      int    // the first seed
 	number    int    // of seeds
 	most      int    // seeds below this, for a mutant that those find rarely
+	shard     int    // counts from 1
+	shards    int
 	jobs      int
 	sentinels bool
 	survivors bool
@@ -79,8 +81,10 @@ A bug of your own needs no header and no number: change the code, and
 	f.IntVar(&c.number, "seeds", 300, "try `N` seeds")
 	f.IntVar(&c.most, "most", 0, fmt.Sprintf("go on up to seed `N`-1 with a mutant that fewer than %d seeds find, until so many do", few))
 	f.StringVar(&c.profile, "profile", string(sim.Std), "size of worlds: lite, std, long, or mixed")
+	f.IntVar(&c.shards, "shards", 1, "divide the mutants into `N` shards, and try only one of them")
+	f.IntVar(&c.shard, "shard", 1, "with --shards: try shard number `K`")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "mutants at a time")
-	f.BoolVar(&c.sentinels, "sentinels", false, "only the quick ones that CI runs, each until it is found")
+	f.BoolVar(&c.sentinels, "sentinels", false, "only a quick sample, each until it is found")
 	f.BoolVar(&c.survivors, "survivors", false, "also those that are marked as survivors; they never fail the run")
 	f.BoolVar(&c.first, "first", false, "go on to the next when one is found")
 	f.BoolVar(&c.units, "units", true, "also ask the unit tests of the patched packages")
@@ -121,6 +125,8 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 	switch {
 	case c.number < 1 || c.jobs < 1 || c.from < 0:
 		return usage("--seeds and --jobs: want at least 1; --from: at least 0")
+	case c.shard < 1 || c.shard > c.shards:
+		return usage("--shard=%d --shards=%d: want a shard from 1 to the number of shards", c.shard, c.shards)
 	case c.table && (c.sentinels || c.first || c.from > 0):
 		return usage("--table wants all seeds")
 	case c.patches != "" && (c.table || c.ablate || c.sentinels):
@@ -155,7 +161,16 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 		return err
 	}
 	built()
+	all = shardOf(all, c.shard, c.shards)
 	return c.report(all, c.tryAll(ctx, all))
+}
+
+// shardOf deals the mutants out in turn, because neighbours tend to take equally long.
+func shardOf(all []mutant, shard, shards int) (dealt []mutant) {
+	for i := shard - 1; i < len(all); i += shards {
+		dealt = append(dealt, all[i])
+	}
+	return dealt
 }
 
 // chosen are the mutants to try. That all patches apply is seen here, also where few are run.
@@ -282,7 +297,7 @@ func (c *mutantsCommand) shows(ctx context.Context, binary string, m *mutant) er
 // tryHarness asks the tests that the header names, all of which must fail.
 func (c *mutantsCommand) tryHarness(ctx context.Context, tree string, t *trial) error {
 	want := strings.FieldsFunc(t.m.expects, func(r rune) bool { return r == ',' || r == ' ' })
-	args := []string{"test", "-trimpath", "-vet=off", "-run", "^(" + strings.Join(want, "|") + ")$"}
+	args := []string{"test", "-tags=slow", "-trimpath", "-vet=off", "-run", "^(" + strings.Join(want, "|") + ")$"}
 	out, err := c.lab.in(ctx, tree, "go", append(args, strings.Fields(t.m.tests)...)...)
 	if err == nil {
 		return nil

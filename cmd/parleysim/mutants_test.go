@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -91,11 +92,6 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 		if all[i].shown != "" && !slices.Contains(sentinels, all[i].id) {
 			t.Errorf("%s is shown in the docs, and no sentinel: nobody would notice when it is not shown any more", all[i].id)
 		}
-		check := exec.Command("git", "apply", "--check", filepath.Join("sim", "mutants", filepath.Base(all[i].file)))
-		check.Dir = "../.." // elsewhere it would skip what is not below
-		if out, err := check.CombinedOutput(); err != nil {
-			t.Errorf("%s does not apply any more; write it anew against the code as it is: %v\n%s", all[i].id, err, out)
-		}
 	}
 	page, err := os.ReadFile("../../sim/mutants/results.md")
 	if err != nil {
@@ -108,6 +104,41 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 	}
 	if got, err := replaceBlock("a\n<!-- generated t -->\nold\n<!-- end -->\nb", "t", func(string) string { return "new" }); err != nil || strings.Contains(got, "old") || !strings.HasPrefix(got, "a\n") || !strings.HasSuffix(got, "\nb") {
 		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// All planted bugs apply to the code as it is. Otherwise a change would break them unnoticed until the night.
+func TestPatchesApply(t *testing.T) {
+	tier.Slow(t)
+	git := tier.Tool(t, "git")
+	for _, dir := range []string{"sim/mutants", "realnet/testdata/guards", "cmd/parleystorm/testdata"} {
+		patches, _ := fs.Glob(os.DirFS("../.."), dir+"/*.patch")
+		if len(patches) == 0 {
+			t.Errorf("%s has no patches", dir)
+		}
+		for _, patch := range patches {
+			// In another directory git would skip the files that are not below it.
+			if out, err := exec.Command(git, "-C", "../..", "apply", "--check", patch).CombinedOutput(); err != nil {
+				t.Errorf("%s does not apply any more; write it anew against the code as it is: %v\n%s", patch, err, out)
+			}
+		}
+	}
+}
+
+// Each mutant is in exactly one shard.
+func TestShardsHaveEachMutantOnce(t *testing.T) {
+	all := []mutant{{id: "a"}, {id: "b"}, {id: "c"}, {id: "d"}}
+	for shards, want := range map[int]string{1: "abcd|", 3: "ad|b|c|", 5: "a|b|c|d||"} {
+		got := ""
+		for shard := 1; shard <= shards; shard++ {
+			for _, m := range shardOf(all, shard, shards) {
+				got += m.id
+			}
+			got += "|"
+		}
+		if got != want {
+			t.Errorf("%d shards are %s, want %s", shards, got, want)
+		}
 	}
 }
 
