@@ -21,6 +21,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // room is one package and what may enter it. Names of our own are relative to the module.
@@ -40,7 +42,7 @@ const (
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe`
 	examples  = `core/chat/texttest`
-	anyTest   = `internal/tier`
+	anyTest   = `internal/tier internal/proctest` // what every test may import
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -52,6 +54,8 @@ const (
 var rooms = []room{
 	{name: "internal/refpage"},
 	{name: "internal/tier"},
+	{name: "internal/tier/choose"},
+	{name: "internal/proctest", ours: "internal/tier"},
 
 	{name: "core/checksum", std: coreStd},
 	{name: "core/row", ours: "core/checksum", std: coreStd, tests: rapid},
@@ -165,7 +169,7 @@ var rooms = []room{
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
-	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
+	{name: "cmd/internal/hinttest", ours: "internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/place cmd/internal/textio", modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
@@ -230,7 +234,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/refpage internal/tier cmd/internal/helppage cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing internal/refpage internal/proctest internal/tier cmd/internal/helppage cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {
@@ -340,6 +344,7 @@ func orNothing(s string) string {
 // Each file under tools/testdata/arch/imports says in its first line for which room it was written, and
 // marks the imports that this room must refuse.
 func TestImportBansBite(t *testing.T) {
+	tier.Slow(t)
 	module, _ := ours(t)
 	files, _ := filepath.Glob("tools/testdata/arch/imports/*.go")
 	if len(files) == 0 {
@@ -368,6 +373,7 @@ func TestImportBansBite(t *testing.T) {
 
 // No binary contains what is for tests.
 func TestBinariesAreFreeOfTests(t *testing.T) {
+	tier.Slow(t)
 	module, packages := ours(t)
 	for name := range packages {
 		if !strings.HasPrefix(name, "cmd/") || strings.Contains(name, "/internal/") || slices.Contains(testOnly, name) { // the programs bring those along

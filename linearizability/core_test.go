@@ -15,7 +15,7 @@ import (
 var (
 	explainOps   = flag.Int("explain.ops", 300, "operations of each history that TestExplanations corrupts")
 	explainOnly  = flag.Int64("explain.only", -1, "the one seed of TestExplanations to explain in words")
-	explainSeeds = flag.Uint64("explain.seeds", 10, "how many histories TestExplanations corrupts")
+	explainSeeds = flag.Uint64("explain.seeds", tier.Size[uint64](10, 28), "how many histories TestExplanations corrupts")
 )
 
 // corruptions are what TestExplanations does to a history, or to its server.
@@ -74,6 +74,7 @@ func damage(rng *rand.Rand, h *History, kind string) {
 //	go test ./linearizability -run TestExplanations -v -count=1 -timeout 30m -explain.ops=10000 -explain.seeds=18
 func TestExplanations(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	for _, positions := range []bool{true, false} {
 		var named []int

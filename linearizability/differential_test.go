@@ -11,7 +11,7 @@ import (
 
 var (
 	differential = flag.Int("histories", 1000, "small histories that TestDifferential compares the engines on")
-	histories0   = flag.Uint64("histories.from", 0, "the first of them: several runs can share the work")
+	histories0   = flag.Uint64("histories.from", tier.Size[uint64](0, 1000), "the first of them: several runs can share the work")
 )
 
 // differentialRules are all the rules there are.
@@ -25,6 +25,7 @@ var differentialRules = append([]Rules{{LoginMulti, ExpiryLogged}, {LoginMulti, 
 //	go test ./linearizability -run TestDifferential -histories 100000 -timeout 60m -v
 func TestDifferential(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	const shards = 2
 	for shard := range uint64(shards) {

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 var allRules = []Rules{
@@ -13,6 +15,7 @@ var allRules = []Rules{
 
 // No false alarm: what a correct server shows passes, by both engines.
 func TestLegalWorldsPass(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(1500) {
 		rules := allRules[seed%4]

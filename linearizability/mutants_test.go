@@ -8,9 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
-var mutants = flag.Bool("mutants", false, "plant each mutant in the search and demand that the other tests see it")
+var (
+	shards = flag.Int("shards", 1, "TestMutantsAreSeen divides the mutants into so many shards")
+	shard  = flag.Int("shard", 1, "the one that it tries")
+)
 
 // A mutant is a mistake planted in the search: a text that stands in a file once, and what stands
 // there instead.
@@ -94,24 +99,33 @@ var searchMutants = []mutant{
 			if _, fits := e.sp.step(e.s, n.st); fits && n.st.code() != "" || len`},
 }
 
-// Every mutant of the search is seen by a test. A build and a run for each take from a few seconds to
-// a minute, so this is asked for:
-//
-//	go test ./linearizability -run TestMutants -mutants -timeout 2h -v
-func TestMutants(t *testing.T) {
+// The text that a mutant replaces stands in its file once.
+func TestMutantsApply(t *testing.T) {
 	for _, m := range searchMutants {
-		source, err := os.ReadFile(m.file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := strings.Count(string(source), m.text); n != 1 {
+		if n := strings.Count(m.source(t), m.text); n != 1 {
 			t.Errorf("%s: its text stands in %s %d times", m.name, m.file, n)
-			continue
-		}
-		if *mutants {
-			t.Run(m.name, func(t *testing.T) { m.run(t, string(source)) })
 		}
 	}
+}
+
+// Every mutant of the search is seen by a test. Each needs a build and a run, which take up to a minute.
+func TestMutantsAreSeen(t *testing.T) {
+	tier.Nightly(t, "judge")
+	if *shard < 1 || *shard > *shards {
+		t.Fatalf("-shard=%d: want 1 to %d", *shard, *shards)
+	}
+	for i := *shard - 1; i < len(searchMutants); i += *shards {
+		m := searchMutants[i]
+		t.Run(m.name, func(t *testing.T) { m.run(t, m.source(t)) })
+	}
+}
+
+func (m mutant) source(t *testing.T) string {
+	source, err := os.ReadFile(m.file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(source)
 }
 
 // run tests the package with the mutant in place of the file.
@@ -133,7 +147,7 @@ func (m mutant) run(t *testing.T, source string) {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(dir, "mutant.test")
-	if out, err := exec.Command("go", "test", "-c", "-overlay", overlay, "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-tags=slow", "-overlay", overlay, "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("does not build: %v\n%s", err, out)
 	}
 	out, err := exec.Command(binary, "-test.failfast", "-test.skip", "TestMutants", "-test.timeout", "15m").CombinedOutput()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -39,6 +40,7 @@ func awaitClosed(t *testing.T, r *realnettest.Raw) {
 // In whatever way a connection has the server keep memory, it is closed above the limit. Who talks as usual stays, however much
 // passes through in all.
 func TestBuffersAreBounded(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, Limits: realnet.Limits{Buffers: 1 << 20}}))
 	address := c.Addresses()[0]
@@ -78,6 +80,7 @@ func TestBuffersAreBounded(t *testing.T) {
 
 // A client that holds all memory for answers and does not read loses its connection, and the next one gets its page.
 func TestClientThatDoesNotReadIsCut(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, Tuning: replica.Config{AnswerBytes: 16 << 20, TakeWithin: 10 * time.Millisecond}}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -155,7 +156,7 @@ func TestCreateHomeWithFiles(t *testing.T) {
 func TestCreateHomeWithPreparedFiles(t *testing.T) {
 	dir, other, disk, h := t.TempDir(), t.TempDir(), t.TempDir(), newHome(t)
 	if err := errors.Join(os.Symlink(disk, filepath.Join(dir, "files")), os.Symlink(disk, filepath.Join(other, "files"))); err != nil {
-		t.Skipf("this system makes no symbolic links: %v", err)
+		tier.Lacks(t, "symbolic links: %v", err)
 	}
 	restore := func(shard string, then func() error) error {
 		return realnet.CreateHome(dir, h, func(store string, _ *realnet.Home) error {

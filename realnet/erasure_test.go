@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -26,14 +25,6 @@ import (
 
 // What is erased is in no answer at once, and soon in no file of a healthy server. Nothing else is ever erased. These tests write
 // marked texts and files, and search every byte of the servers' directories for them. With -v they show what they have found.
-
-var allErasureTests = flag.Bool("erasure", false, "also run the tests of erasure that take seconds")
-
-func onlyWithErasure(t *testing.T) {
-	if !*allErasureTests {
-		t.Skip("run with -erasure")
-	}
-}
 
 var soonPurged = replica.Config{PurgeAfter: 100 * time.Millisecond, FileGrace: time.Millisecond, EffectDelay: 5 * time.Millisecond, Chunk: 16 << 10}
 
@@ -359,7 +350,7 @@ func (s *erasureScene) kill(i int) {
 // The same with faults. n3 is away throughout. n4 is killed with half a snapshot from before, and n5 joins meanwhile. The leader is
 // killed in the middle of a sweep, and again in the middle of its next purge.
 func TestErasedBytesAfterFaults(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := newErasureScene(t)
 	sweepGoesOn := sync.OnceFunc(func() { s.inSweep.Store(0); close(s.sweepGoesOn) })

@@ -17,6 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -25,7 +26,7 @@ import (
 // Three servers of 0.2 were killed with a text that was edited away, and one that was taken back. The upgrade to level 7 removes both
 // from their files, and changes nothing that can be read.
 func TestUpgradeErasesReplacedTexts(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-xzof", "released/testdata/1dd9770/data.tar.gz", "-C", dir).CombinedOutput(); err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -17,20 +16,13 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
-
-var allFileTests = flag.Bool("files", false, "also run the tests of files that take seconds")
-
-func onlyWithFiles(t *testing.T) {
-	if !*allFileTests {
-		t.Skip("run with -files")
-	}
-}
 
 // fileCluster is a cluster on which ada has signed up.
 type fileCluster struct {
@@ -263,7 +255,7 @@ func TestStalledUploadEnds(t *testing.T) {
 
 // One person has only some of the uploads in progress, and all people together have a limit too.
 func TestUploadsInProgress(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{Size: 1, Limits: realnet.Limits{Uploads: 2}})
 	bob, cy, address := c.person("bob"), c.person("cy"), c.Addresses()[0]
 	first, end := context.WithCancel(patient(t))
@@ -352,7 +344,7 @@ func TestDiskTroubleStopsOnlyFiles(t *testing.T) {
 	t.Run("short", func(t *testing.T) {
 		free, ok := realnet.FreeSpace(t.TempDir())
 		if !ok {
-			t.Skip("this system does not tell the free space")
+			tier.Lacks(t, "a system that tells the free space")
 		}
 		c := startForFiles(t, realnettest.Options{Size: 1, Tuning: replica.Config{SoftSpace: free * 2 / 3}})
 		_, err := c.ada.BeginUpload(patient(t), c.Addresses()[0], 1, "file", 10)
@@ -403,7 +395,7 @@ func TestHelloFollowsLargestFile(t *testing.T) {
 
 // The leader dies during an upload. The same upload succeeds at another server, and the old leader fetches what it has missed.
 func TestFilesOutliveTheLeader(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{})
 	leader, before, during := c.Leader(), someBytes(200_000), someBytes(3_000_000)
 	other := (leader + 1) % 3
@@ -429,7 +421,7 @@ func TestFilesOutliveTheLeader(t *testing.T) {
 
 // A server takes another's place only when a majority of the new voters has all files.
 func TestReplacementWaitsForFiles(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{})
 	data := someBytes(100_000)
 	c.Level()
@@ -467,7 +459,7 @@ func TestReplacementWaitsForFiles(t *testing.T) {
 
 // CheckFiles finds the copies that are damaged or gone, and the server fetches them again.
 func TestCheckFilesRepairs(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{})
 	var files []chat.File
 	for size := range 3 {
@@ -488,7 +480,7 @@ func TestCheckFilesRepairs(t *testing.T) {
 
 // A copy goes with its row, but not while a backup holds the files.
 func TestRemovalWaitsForBackup(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: replica.Config{FileGrace: time.Millisecond}})
 	file := c.upload(0, 1, someBytes(10))
 	release, err := realnet.HoldFiles(c.Dir(0))

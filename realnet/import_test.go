@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"strings"
@@ -15,11 +14,10 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
-
-var allImportTests = flag.Bool("imports", false, "also run the tests of imports and posts that take seconds")
 
 // importing is an import at one server, with an author and a hidden room.
 type importing struct {
@@ -71,9 +69,7 @@ func refusalOf(err error) chat.Code {
 // An import at a follower goes on when the leader dies under a batch and an upload. Each message is stored once, and a refusal names
 // its message. An import at the dead server is told that it has ended.
 func TestImportOutlastsTheLeader(t *testing.T) {
-	if !*allImportTests {
-		t.Skip("it takes seconds: run it with -imports")
-	}
+	tier.Slow(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()

@@ -61,7 +61,7 @@ func TestFeedLeavesHungDisk(t *testing.T) {
 	o := memory(realnettest.Options{Tuning: replica.Config{EffectDelay: 1}, NoSearch: true})
 	open := o.OpenStore
 	if open == nil {
-		t.Skip("needs the stores in memory")
+		tier.Lacks(t, "the stores in memory: leave out -disk")
 	}
 	o.OpenStore = func(dir string, h *realnet.Home) (replica.Store, error) {
 		s, err := open(dir, h)

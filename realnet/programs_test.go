@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
@@ -109,9 +110,7 @@ func (p *posting) posted() (list []string) {
 // A post that is repeated at another server after the leader has died is stored once, whether it was answered before or was still on
 // its way. Posts without a key are each stored.
 func TestPostRepeatedAfterTheLeaderDies(t *testing.T) {
-	if !*allImportTests {
-		t.Skip("it takes seconds: run it with -imports")
-	}
+	tier.Slow(t)
 	p := startPosting(t, realnettest.Options{})
 	_, hash := trust.NewToken()
 	p.want(p.ada, chat.CreateHook{Room: alertsRoom, Name: "alerts", Hash: hash}, "")

@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/realnettest"
@@ -50,7 +51,7 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 		Tuning: replica.Config{PurgeAfter: 8 * time.Millisecond, EffectDelay: 1}, Diary: func(int) realnet.Diary { return diary.New(inputs) }})
 	open := o.OpenStore
 	if open == nil {
-		t.Skip("needs the stores in memory")
+		tier.Lacks(t, "the stores in memory: leave out -disk")
 	}
 	o.OpenStore = func(dir string, h *realnet.Home) (_ replica.Store, err error) {
 		store.Store, err = open(dir, h)

@@ -9,6 +9,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -46,6 +47,7 @@ func memory(o realnettest.Options) realnettest.Options {
 
 // Three servers find each other and agree on a leader; when it goes, another takes over.
 func TestLeader(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{Logger: testLogger(t)}))
 	first := c.Leader()

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // The ballast really takes room, goes when there is none, and what it held counts as missing until it is
@@ -18,7 +20,7 @@ func TestBallast(t *testing.T) {
 	s := newSpace(dir, 1<<20, slog.New(slog.DiscardHandler))
 	before, ok := s.free()
 	if !ok {
-		t.Skip("this system does not say how much room there is")
+		tier.Lacks(t, "a system that tells the free space")
 	}
 	if s.missing.Load() != 1<<20 {
 		t.Errorf("%d bytes missing before there is a ballast", s.missing.Load())
@@ -49,7 +51,7 @@ func TestBallastGoesForTheWAL(t *testing.T) {
 	s := newSpace(dir, 1<<20, slog.New(slog.DiscardHandler))
 	free, ok := s.free()
 	if !ok {
-		t.Skip("this system does not say how much room there is")
+		tier.Lacks(t, "a system that tells the free space")
 	}
 	s.soft = 0
 	s.load()

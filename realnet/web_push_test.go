@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -20,6 +19,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/diary"
@@ -27,8 +27,6 @@ import (
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
-
-var allPushTests = flag.Bool("push", false, "also run the tests of Web Push that wait for push-delay")
 
 const pageOrigin = "https://chat.example.org"
 
@@ -56,13 +54,6 @@ func startPush(t *testing.T, o realnettest.Options) *pushCluster {
 	c.operate(0, chat.Set{Name: "push-delay", Value: "1h"})
 	c.ada, c.bob = c.device(chat.Signup{Name: "ada"}, "ada"), c.device(chat.Signup{Name: "bob"}, "bob")
 	return c
-}
-
-func startSlowPush(t *testing.T, o realnettest.Options) *pushCluster {
-	if !*allPushTests {
-		t.Skip("it waits for push-delay: give -push")
-	}
-	return startPush(t, o)
 }
 
 func (c *pushCluster) operate(server int, cmd chat.Command) {
@@ -248,8 +239,9 @@ func TestNotifyChangedReachesOnlyLiveFeeds(t *testing.T) {
 // A mention is sent, also after a failure, and with a text that is longer than a payload. What came before the subscription, and what
 // mentions nobody, is not. The input log replays all that.
 func TestPushOfAMention(t *testing.T) {
+	tier.Slow(t)
 	inputs := t.TempDir()
-	c := startSlowPush(t, realnettest.Options{Size: 1, Diary: func(int) realnet.Diary { return diary.New(inputs) }})
+	c := startPush(t, realnettest.Options{Size: 1, Diary: func(int) realnet.Diary { return diary.New(inputs) }})
 	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: 1}}, chat.OK) // the clock must say that it is over
 	c.ada.Say(t, "bob", "before the subscription")
 	d := c.subscribe(c.bob)
@@ -275,7 +267,8 @@ func TestPushOfAMention(t *testing.T) {
 
 // A mention arrives although one leader dies before it is due, and the next one stops while the push service has not answered.
 func TestPushSurvivesLeaders(t *testing.T) {
-	c := startSlowPush(t, realnettest.Options{})
+	tier.Slow(t)
+	c := startPush(t, realnettest.Options{})
 	d := c.subscribe(c.bob)
 	hold := make(chan struct{})
 	c.service.AnswerAll(pushtest.Answer{Hold: hold})
@@ -303,7 +296,8 @@ func TestPushSurvivesLeaders(t *testing.T) {
 
 // Nothing is sent of a message that was read on another device, or to a device that has ended.
 func TestPushSkipsReadMessagesAndEndedDevices(t *testing.T) {
-	c := startSlowPush(t, realnettest.Options{Size: 1})
+	tier.Slow(t)
+	c := startPush(t, realnettest.Options{Size: 1})
 	laptop, lost := c.device(chat.Login{Name: "bob"}, "bob"), c.device(chat.Login{Name: "bob"}, "bob")
 	phone, ended := c.subscribe(c.bob), c.subscribe(lost)
 	read := c.ada.Say(t, "bob", "read on the laptop").Result
@@ -319,7 +313,8 @@ func TestPushSkipsReadMessagesAndEndedDevices(t *testing.T) {
 
 // While push is off nothing is sent, and what is said meanwhile is not sent later.
 func TestPushOff(t *testing.T) {
-	c := startSlowPush(t, realnettest.Options{Size: 1})
+	tier.Slow(t)
+	c := startPush(t, realnettest.Options{Size: 1})
 	d := c.subscribe(c.bob)
 	c.ada.Say(t, "bob", "before")
 	c.operate(0, chat.Set{Name: "push", Value: "off"})
@@ -337,7 +332,8 @@ func TestPushOff(t *testing.T) {
 
 // Quiet hours count in the account's time zone, and not by the offset that its client has told.
 func TestPushWaitsInQuietHours(t *testing.T) {
-	c := startSlowPush(t, realnettest.Options{Size: 1})
+	tier.Slow(t)
+	c := startPush(t, realnettest.Options{Size: 1})
 	quiet, awake := c.subscribe(c.bob), c.subscribe(c.ada)
 	there := time.Now().UTC().Add(5*time.Hour + 45*time.Minute)
 	hours := chat.NotifySettings{QuietFrom: (there.Hour() + 23) % 24 * 60, QuietTo: (there.Hour() + 2) % 24 * 60, Zone: "Asia/Kathmandu"}
@@ -358,7 +354,8 @@ func TestPushWaitsInQuietHours(t *testing.T) {
 
 // A backup has the key, the subscriptions, the settings and what waits. The restored cluster warns, and sends only once it is confirmed.
 func TestPushAfterARestore(t *testing.T) {
-	c := startSlowPush(t, realnettest.Options{Size: 1})
+	tier.Slow(t)
+	c := startPush(t, realnettest.Options{Size: 1})
 	d := c.subscribe(c.bob)
 	c.do(c.bob, chat.SetNotifyLevel{In: chat.Where{Name: chat.General}, Level: chat.NotifyEverything}, chat.OK)
 	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{Zone: "America/St_Johns", OffsetMin: -210}}, chat.OK)

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 var rewriteFlag = flag.Bool("rewrite", false, "with TestGolden: write testdata/traces.golden anew")
@@ -23,6 +25,7 @@ var goldenSeeds = []struct {
 //
 //	go test ./sim -run TestGolden -count=1 -rewrite
 func TestGolden(t *testing.T) {
+	tier.Again(t, "architectures")
 	var b strings.Builder
 	for _, g := range goldenSeeds {
 		r := Run(Generate(g.seed, g.profile))

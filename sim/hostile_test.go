@@ -17,9 +17,10 @@ import (
 // parts are cut out as the minimizer does, and values are replaced by others that are hardly ever drawn.
 func TestEveryPlanThatIsReadRuns(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	read := 0
-	from, to := seedRange(t, 30)
+	from, to := seedRange(t, tier.Size[uint64](30, 100))
 	for seed := from; seed <= to; seed++ {
 		p, ok := hostile(seed)
 		if !ok {

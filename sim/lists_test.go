@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"go/ast"
 	"go/parser"
+	"go/printer"
 	"go/token"
-	"go/types"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,7 +21,7 @@ func declarations(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
 	typeName := func(e ast.Expr) string {
-		name := types.ExprString(e)
+		name := sourceOf(e)
 		return name[strings.LastIndex(name, ".")+1:]
 	}
 	internal, _ := filepath.Glob("internal/*/*.go")
@@ -38,13 +38,13 @@ func declarations(t *testing.T) map[string][]string {
 			switch n := n.(type) {
 			case *ast.FuncDecl:
 				if n.Recv == nil && n.Type.Params.NumFields() == 0 && n.Type.Results.NumFields() == 1 {
-					if of := n.Type.Results.List[0].Type; !strings.HasPrefix(types.ExprString(of), "[]") {
+					if of := n.Type.Results.List[0].Type; !strings.HasPrefix(sourceOf(of), "[]") {
 						found[typeName(of)] = append(found[typeName(of)], n.Name.Name)
 					}
 				}
 			case *ast.ValueSpec:
 				if n.Type != nil && len(n.Values) == 1 {
-					if value, err := strconv.Unquote(types.ExprString(n.Values[0])); err == nil {
+					if value, err := strconv.Unquote(sourceOf(n.Values[0])); err == nil {
 						found[typeName(n.Type)] = append(found[typeName(n.Type)], value)
 					}
 				}
@@ -53,6 +53,13 @@ func declarations(t *testing.T) map[string][]string {
 		})
 	}
 	return found
+}
+
+// sourceOf is types.ExprString, without the seconds that it takes to compile go/types.
+func sourceOf(e ast.Expr) string {
+	var text strings.Builder
+	_ = printer.Fprint(&text, token.NewFileSet(), e) // a Builder does not fail
+	return text.String()
 }
 
 // Whatever is declared is also listed, once. A feature or a checker that is not would never run.

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"testing"
 
-	"parley/internal/tier"
 	lin "parley/linearizability"
 )
 
@@ -16,7 +15,6 @@ var roomWorlds = flag.Int("room-worlds", 4, "how many worlds TestRoomsUnderFault
 //
 //	go test ./sim -run TestRoomsUnderFaults -count=1 -v -timeout 2h -profile=std -room-worlds=1000
 func TestRoomsUnderFaults(t *testing.T) {
-	tier.Slow(t)
 	met, undecided, mixed := map[Mark]int{}, 0, 0
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *roomWorlds; seed++ {

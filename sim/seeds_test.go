@@ -48,6 +48,11 @@ func TestMain(m *testing.M) {
 			_ = chosen.Set("^TestSeeds$")
 		}
 	}
+	flag.Visit(func(f *flag.Flag) { // such as -run GoesBack -rollback-worlds=100, which must not end in a skip
+		if !strings.HasPrefix(f.Name, "test.") && flag.Lookup("test.run").Value.String() != "" {
+			tier.IncludeSlow()
+		}
+	})
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(800)
 	}

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/tier"
 )
 
 // Ada leaves, and comes back to what was written meanwhile: counted, with times, once. Tab finds bob, her
 // answer stands on the screen once, and the bell she asked for rings in her next life too.
 func TestTerminalReturn(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enter()
 	r.ada.press("\\notify bell\r")

@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/client"
 )
 
@@ -47,7 +48,7 @@ func (p *inProcess) once(wrap func(app.Link) app.Link, run func()) {
 
 // A removal that is pending at a restore does not hit the message that gets its number. Whichever command comes next says so.
 func TestPendingRemovalEndsWithItsHistory(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	for i, next := range []func() string{
 		func() string { return p.does("ada whoami", 0) },
@@ -87,7 +88,7 @@ func (l *afterLookUp) Ask(ctx context.Context, q replica.Query, stale bool) (rep
 
 // Another process of the profile may follow the restore first, while this one waits for an answer to its question.
 func TestRemovalEndsWhenAnotherProcessCrosses(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	restore := backUp(t, p.servers)
 	p.does("bob send #ops lost", 0)
@@ -106,7 +107,7 @@ func TestRemovalEndsWhenAnotherProcessCrosses(t *testing.T) {
 
 // A message is looked up, and the cluster is restored before the command leaves, as it may be while a question is open.
 func TestLookUpEndsWithItsHistory(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	for _, run := range []func(){
 		func() { p.does("ada remove #ops last --yes", exit.Protocol, "given up") },
@@ -132,7 +133,7 @@ func TestLookUpEndsWithItsHistory(t *testing.T) {
 
 // What a restore has lost stays in the receipts: when its number is removed or changed, and when its account is lost, too.
 func TestLostTextsStayInTheReceipts(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	restore := backUp(t, p.servers)
 	p.types("ada", "#ops first\nsecond\n", 0)
@@ -157,7 +158,7 @@ func TestLostTextsStayInTheReceipts(t *testing.T) {
 
 // A deletion elsewhere takes nothing from a profile. An erasure does, as soon as the profile can hear of it. A damaged outbox always stays.
 func TestDeletionElsewhereLeavesTheProfile(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	p.does("bob send ada sent-mark", 0)

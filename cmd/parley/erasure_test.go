@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"flag"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,14 +20,6 @@ import (
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
-
-var allErasure = flag.Bool("erasure", false, "also run the longer tests of erasure")
-
-func onlyWithErasure(t *testing.T) {
-	if !*allErasure {
-		t.Skip("needs -erasure; .ci/run runs it")
-	}
-}
 
 // does runs a line that begins with a profile, and demands an exit code and parts of the output.
 func (p *inProcess) does(line string, exit int, want ...string) string {
@@ -128,7 +119,7 @@ func TestErasedTextsLeaveTheProfile(t *testing.T) {
 
 // Bad input and a missing or wrong confirmation change nothing, and say why.
 func TestErasingNeedsConfirmation(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	p.does("bob send #ops hello", 0)
@@ -181,7 +172,7 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 
 // An account that is meant by --deleted is confirmed with its id, so the same command erases no earlier one of that name.
 func TestErasingADeletedAccountTwice(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	for range 2 {
 		p.does("eve signup eve", 0)
@@ -196,7 +187,7 @@ func TestErasingADeletedAccountTwice(t *testing.T) {
 
 // A direct message is reported, shown to an administrator, and removed or left. All of it is in the record, without the text.
 func TestReportsAndRecord(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	p.does("eve signup eve", 0)
@@ -254,7 +245,7 @@ func (f catchUpFeed) Next(ctx context.Context) (replica.Push, error) {
 
 // The messages of a catch-up may be erased before they are fetched: all of them, or the first ones.
 func TestCatchUpOfErasedMessages(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.does("cat signup cat", 0)
 	p.types("ada", "@bob one\ntwo\n@cat one\ntwo\n", 0)
@@ -283,7 +274,7 @@ func (tooLate) Start(r client.Request) {
 
 // Who is too late to change a message is told what else can be done.
 func TestTooLateSaysWhatElse(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.wrap = func(link app.Link) app.Link { return tooLate{link} }
 	p.does("bob unsend #ops 2", exit.Refused, "parley remove '#ops' 2", "take-back")
@@ -294,7 +285,7 @@ func TestTooLateSaysWhatElse(t *testing.T) {
 
 // Conversations that begin above number 1 can be read in every way. parley audit finds no fault in them, but still finds a loss.
 func TestConversationsBeginLater(t *testing.T) {
-	onlyWithErasure(t)
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.does("cat signup cat", 0)
 	p.types("ada", "@bob old-mark\nold-mark\n#ops old-mark\n\\thread 2 old-mark\n@cat old-mark\n", 0)

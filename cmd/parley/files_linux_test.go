@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/tier"
 )
 
 // At a terminal, files are sent with Tab's help, shown with their size, and saved where parley was started.
 func TestFilesAtTerminal(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.write("my notes.txt", strings.Repeat("x", 1536))
 	ada := p.sit("ada")
@@ -35,7 +36,7 @@ func TestFilesAtTerminal(t *testing.T) {
 
 // A download that cannot be written to its end says so, and leaves nothing.
 func TestDownloadOntoFullDisk(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.write("large", strings.Repeat("x", 1<<20))
 	p.play([]step{{"ada", 0, "send bob --file $D/large", ""}})

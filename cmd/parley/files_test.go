@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,17 +18,10 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 )
-
-var allFiles = flag.Bool("files", false, "also run the longer tests of files")
-
-func onlyWithFiles(t *testing.T) {
-	if !*allFiles {
-		t.Skip("run with -files")
-	}
-}
 
 // withFolder plays steps in which $D is a folder with the files a.txt and b.txt, and the empty folder out.
 type withFolder struct {
@@ -92,6 +84,7 @@ func (p withFolder) stores(files int64) {
 
 // Files are sent, listed and saved. A download replaces nothing, an edit keeps the files, and taking the message back removes them.
 func TestSendAndDownloadFiles(t *testing.T) {
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.stdin = "\xff\x00\r\n"
 	p.play([]step{
@@ -113,7 +106,7 @@ func TestSendAndDownloadFiles(t *testing.T) {
 
 // Bad input gets its own words and exit code, and leaves nothing here or in the cluster.
 func TestBadFiles(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.write("empty", "")
 	p.write("large", strings.Repeat("x", 2049))
@@ -169,6 +162,7 @@ func (u uploads) Upload(ctx context.Context, up client.Upload) (chat.File, error
 
 // Under a key, a run after a crash gets the same file, a repeated run uploads nothing, and other bytes are refused.
 func TestFilesUnderKey(t *testing.T) {
+	tier.Slow(t)
 	p := newWithFolder(t)
 	var files []chat.File
 	p.wrap = func(c app.Link) app.Link { return uploads{c, &files, len(files) == 0} }
@@ -189,7 +183,7 @@ func TestFilesUnderKey(t *testing.T) {
 
 // Runs with the same key at the same time send one message, and store one file.
 func TestFilesUnderKeyAtOnce(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	results := make(chan string)
 	for range 4 {
@@ -206,7 +200,7 @@ func TestFilesUnderKeyAtOnce(t *testing.T) {
 
 // A lost file is shown as lost, and the other files of its message are saved.
 func TestLostFile(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.play([]step{{"ada", 0, "send bob --file $D/a.txt --file $D/b.txt", ""}})
 	copies, _ := filepath.Glob(filepath.Join(p.servers.nodes[0].home, "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte("first\n")))))
@@ -225,7 +219,7 @@ func TestLostFile(t *testing.T) {
 
 // A photo is set without its metadata, and removed.
 func TestPhoto(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.write("me.gif", "GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff,\x00\x00\x00\x00\x01\x00\x01\x00\x00\x02\x02D\x01\x00!\xfe\x07my home\x00;")
 	p.play([]step{{"ada", 0, "me --photo $D/me.gif --title Ops", `^title: +Ops\n.*\nphoto: +yes$`}})
@@ -261,7 +255,7 @@ func (k killer) Download(ctx context.Context, d client.Download) (chat.File, err
 
 // Standard input arrives whole and once, though the servers end in the middle of its upload, and of its download.
 func TestFileSurvivesItsServer(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	t.Parallel()
 	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c app.Link) app.Link { return c }}
 	var err error
@@ -291,7 +285,7 @@ func TestFileSurvivesItsServer(t *testing.T) {
 
 // A file that is written to during its upload is not sent, and the other files of its message do not stay.
 func TestFileChangesDuringUpload(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	long := time.Unix(1e9, 0)
 	for _, c := range []struct {
@@ -318,7 +312,7 @@ func (l noHistory) Ask(ctx context.Context, q replica.Query, stale bool) (replic
 
 // An edit that cannot learn the files of its message changes nothing.
 func TestEditNeedsItsFiles(t *testing.T) {
-	onlyWithFiles(t)
+	tier.Slow(t)
 	p := newWithFolder(t)
 	p.play([]step{{"ada", 0, "send bob --file $D/a.txt", ""}})
 	p.wrap = func(link app.Link) app.Link { return noHistory{link} }

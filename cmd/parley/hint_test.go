@@ -103,6 +103,7 @@ func (l shortQueue) Watch(ctx context.Context, from client.WatchFrom) (app.Feed,
 
 // A profile goes on by itself when its place in the feed is gone: no command could mend its inbox.
 func TestReadGoesOnBehindAShortQueue(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("bob", 0, "read")
 	p.as("ada", 0, "send bob new")

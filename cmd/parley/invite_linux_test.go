@@ -65,6 +65,7 @@ func (r *remote) invitation() trust.Invitation {
 
 // One string is all that people need, also when the only server that it names is gone later.
 func TestJoinAndInvite(t *testing.T) {
+	tier.Slow(t)
 	r := newRemote(t, 3, false)
 	first := r.invitation()
 	realnettest.Until(t, "an invite, once all servers have met", func() bool {

@@ -20,6 +20,7 @@ func (p *inProcess) says(name string, code int, line, want string) {
 
 // A refusal names its limit. A member leaves the rooms of one inviter, and an administrator archives those of one creator.
 func TestLimitsAndCleaning(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	operate := func(cmd chat.Command) {
 		_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, cmd)

@@ -52,6 +52,7 @@ func TestLineModeFollowsNotificationSettings(t *testing.T) {
 
 // Only a key makes line mode mark what it has shown, in a followed thread too. The marks are what holds a push back.
 func TestKeyMarksWhatLineModeShows(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("ada", 0, "send #ops deploy?")
 	ada := p.sit("ada", "--timeout", "5m")

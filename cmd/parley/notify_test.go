@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 )
@@ -25,6 +26,7 @@ func (l withoutNotify) Ask(ctx context.Context, q replica.Query, stale bool) (re
 
 // Each verb changes its own setting, and one that is refused changes nothing.
 func TestNotificationSettings(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
 	ok(t, err)

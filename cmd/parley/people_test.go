@@ -6,6 +6,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 )
 
@@ -29,6 +30,7 @@ func (p *inProcess) typesLines(name string, code int, lines, want string) {
 
 // A profile changes part by part, and the directory shows and searches all of them.
 func TestProfileAndDirectory(t *testing.T) {
+	tier.Slow(t)
 	p := newTeam(t)
 	p.typesLines("ada", 0, "\\me name Zoë Müller\n\\me title Chief\n\\me status at lunch\n\\me title ''\n",
 		"account: ada\nname:    Zoë Müller\ntitle:\nstatus:  at lunch\nrole:    admin\n")
@@ -52,6 +54,7 @@ func TestProfileAndDirectory(t *testing.T) {
 
 // A guest is shown as one, and is told why it sees nothing and what it cannot do.
 func TestGuests(t *testing.T) {
+	tier.Slow(t)
 	p := newTeam(t)
 	p.as("ada", exit.Usage, "invite --guest --admin")
 	invite, _ := p.as("ada", 0, "invite --guest")
@@ -74,6 +77,7 @@ func TestGuests(t *testing.T) {
 
 // An old name leads to its room until it is freed. Lists stay aligned with wide characters.
 func TestRenamingRooms(t *testing.T) {
+	tier.Slow(t)
 	p := newTeam(t)
 	p.says("bob", exit.Refused, "room rename ops dev", "only an owner of #ops")
 	p.says("ada", exit.Refused, "room rename ops general", "#general keeps its name")
@@ -97,6 +101,7 @@ func TestRenamingRooms(t *testing.T) {
 
 // A plain name is enough to unarchive a room, unless several rooms had it.
 func TestUnarchivingRooms(t *testing.T) {
+	tier.Slow(t)
 	p := newTeam(t)
 	p.as("ada", 0, "room archive ops")
 	p.says("bob", exit.Refused, "room unarchive ops", "only an owner")
@@ -117,6 +122,7 @@ func TestUnarchivingRooms(t *testing.T) {
 
 // A newcomer reads a private room's past only while its history is shared, and can see which rule holds.
 func TestSharingHistory(t *testing.T) {
+	tier.Slow(t)
 	p := newTeam(t)
 	p.says("ada", exit.Refused, "room share ops", "#ops is public")
 	p.typesLines("ada", 0, "\\create #plans --private\nearly\n\\invite bob\n\\share\n", "members read all of it")

@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -60,6 +61,7 @@ func (l unanswered) Start(r client.Request) {
 
 // An owner makes, lists and revokes webhooks. Standard output has only the URL, also if the outcome is unknown.
 func TestHookCommands(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.prints("ada", exit.NotApplied, "hook create ops", "no server serves the page")
 	node := p.servers.nodes[0]
@@ -98,6 +100,7 @@ func TestHookCommands(t *testing.T) {
 
 // An administrator makes a bot and revokes its token. Lists and JSON mark it, and its messages.
 func TestBotCommands(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.prints("bob", exit.Refused, "bot create echo", "only an administrator")
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
@@ -121,6 +124,7 @@ func TestBotCommands(t *testing.T) {
 
 // An imported conversation has history, but no events. Reading, answering and auditing go on from its last number.
 func TestImportedConversation(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
 	account := func(c chat.ImportAccount) chat.UID { c.Source = c.Name; return p.operator(c).UID }

@@ -16,6 +16,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
+	"parley/internal/tier"
 )
 
 // openPTY gives the two ends of a new terminal of 80 columns.
@@ -23,14 +24,14 @@ func openPTY(t *testing.T) (master, slave *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
-		t.Skipf("this machine gives no terminal, so keys are tested by the editor's own tests only: %v", err)
+		tier.Lacks(t, "a pseudo-terminal: %v", err)
 	}
 	var number, unlock int32
 	ioctl(t, master, syscall.TIOCSPTLCK, unsafe.Pointer(&unlock))
 	ioctl(t, master, syscall.TIOCGPTN, unsafe.Pointer(&number))
 	slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
-		t.Skipf("this machine gives no terminal, so keys are tested by the editor's own tests only: %v", err)
+		tier.Lacks(t, "a pseudo-terminal: %v", err)
 	}
 	size := [4]uint16{24, 80}
 	ioctl(t, slave, syscall.TIOCSWINSZ, unsafe.Pointer(&size))
@@ -337,6 +338,7 @@ func TestT14TerminalHostileText(t *testing.T) {
 
 // At a terminal with colours, the texts of others and one's own are formatted. A pipe gets them as they were typed.
 func TestTerminalFormatsTexts(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.flags = []string{"--color", "always"}
 	r.enter()

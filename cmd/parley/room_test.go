@@ -94,6 +94,7 @@ func TestReceiptsFollowEdits(t *testing.T) {
 
 // A search goes through its pages, newest first, and keeps to the conversation that is named and to its filters.
 func TestSearchPrintsNewestFirst(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.stdin = strings.Repeat("deploy\n", cluster.HistoryPage+1)
 	p.as("ada", 0, "send #ops --lines")

@@ -19,7 +19,7 @@ import (
 func TestLocalTroubleIsNoRefusal(t *testing.T) {
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		t.Skip("no /dev/full here: ", err)
+		tier.Lacks(t, "/dev/full: %v", err)
 	}
 	defer full.Close()
 	dir := t.TempDir()

@@ -72,6 +72,7 @@ func TestLargeRoomAsksAtTerminal(t *testing.T) {
 
 // A reply is unread by its thread's mark, wherever the room's stands. Tab finds an account by its display name.
 func TestUnreadRepliesAtTerminal(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{
 		{"bob", 0, "me --name Müller", ""},
@@ -93,6 +94,7 @@ func TestUnreadRepliesAtTerminal(t *testing.T) {
 
 // unread --show prints each mention that it clears. A reply in a followed thread comes only there, below its root.
 func TestUnreadShowsMentionsInThreads(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{
 		{"ada", 0, "send #ops deploy?", ""},

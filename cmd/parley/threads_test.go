@@ -49,6 +49,7 @@ func (p *inProcess) completes(who, line, want string) {
 
 // Reactions and pins are given once however they are spelt, and a pipe's lines stay as they were.
 func TestReactionsAndPins(t *testing.T) {
+	tier.Slow(t)
 	newInProcess(t).play([]step{
 		{"ada", 0, "send #ops shipped", ""},
 		{"bob", 0, "react #ops 2 tada", `^You reacted 🎉 to message 2 in #ops\.$`},
@@ -103,6 +104,7 @@ func TestThreads(t *testing.T) {
 
 // In a thread, your last message is your last one there.
 func TestLastMessageInThread(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{{"ada", 0, "send #ops deploy?", ""}, {"ada", 0, "send #ops --thread 2 nwo", ""}, {"ada", 0, "send #ops lunch", ""}})
 	p.stdin = "\\thread #ops 2\n\\edit now\n\\unsend .\n"
@@ -118,6 +120,7 @@ func (belowTeams) Status(context.Context) []client.ServerStatus {
 
 // @channel and a quote of one's message are mentions, from feature level 7 on. A script is not asked, and code mentions nobody.
 func TestMentions(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{
 		{"bob", 0, "send #ops ready", ""},
@@ -140,6 +143,7 @@ func TestMentions(t *testing.T) {
 
 // The same people have the same group, however its name is typed. Scripts get its whole name.
 func TestGroups(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{
 		{"cy", 0, "signup cy", ""},
@@ -195,6 +199,7 @@ func TestClosedGroup(t *testing.T) {
 
 // A room's name may be long and in any script. Messages that waited in the inbox are found, and shown, under its new name.
 func TestRenamedRoom(t *testing.T) {
+	tier.Slow(t)
 	name := "#" + strings.Repeat("ä", 80)
 	p := newInProcess(t)
 	p.play([]step{
@@ -233,6 +238,7 @@ func (p *inProcess) watch(who string, args ...string) (until func(text string) [
 
 // watch --live also prints changes of messages, of the conversations that it watches. It follows a room that is renamed.
 func TestWatchLive(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.play([]step{{"ada", 0, "send bob psst", ""}, {"ada", 0, "send #ops shipped", ""}})
 	until := p.watch("bob", "#ops", "--live")

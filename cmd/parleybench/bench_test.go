@@ -1,9 +1,10 @@
+//go:build slow || nightly
+
 package main
 
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"io"
 	"os"
 	"path/filepath"
@@ -40,7 +41,6 @@ func bench(t *testing.T, args ...string) (r report) {
 // A run against a cluster of its own answers, loses nothing, and its history is linearizable, also
 // when leaders are killed in the middle.
 func TestRecordedFailover(t *testing.T) {
-	tier.Slow(t)
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	r := bench(t, "--connections", "6", "--failover", "2", "--settle", "200ms", "--size", "64", "--watch", "--record", path)
 	if len(r.Outages) != 2 || r.failed() != 0 || r.Deliveries.Count == 0 {
@@ -62,7 +62,6 @@ func TestRecordedFailover(t *testing.T) {
 
 // A leader that is stopped hands over, and no request fails.
 func TestHandover(t *testing.T) {
-	tier.Slow(t)
 	r := bench(t, "--connections", "6", "--handover", "2", "--settle", "200ms")
 	if len(r.Outages) != 2 || r.Outages[0].How != "stopped" || r.failed() != 0 {
 		t.Errorf("report: %+v", r)
@@ -92,7 +91,6 @@ func TestMix(t *testing.T) {
 // In an open loop requests are due whatever became of earlier ones, and all watchers of a busy account
 // see what is sent to it.
 func TestRateOnABusyAccount(t *testing.T) {
-	tier.Slow(t)
 	r := bench(t, "--connections", "4", "--rate", "100", "--busy", "70", "--duration", "1s")
 	if due := int64(100 * r.Seconds); r.Count < due-1 || r.Count > due+1 || r.failed() != 0 {
 		t.Errorf("%d requests of %d that were due, refused %v", r.Count, due, r.Codes)
@@ -122,13 +120,9 @@ func TestFigure(t *testing.T) {
 	}
 }
 
-var withFiles = flag.Bool("files", false, "also run each benchmark of files, at a small size")
-
 // Each benchmark of files fills the rows of its table.
 func TestFileTables(t *testing.T) {
-	if !*withFiles {
-		t.Skip("it starts five clusters: add -files")
-	}
+	tier.Nightly(t, "servers")
 	for kind, rows := range map[string]int{"upload": 4, "latency": 1, "memory": 2, "start": 1} {
 		var out strings.Builder
 		args := "--start 3 --tls --connections 2 --file-mib 1 --stored-files 25 --rounds 1 --most 20 --duration 1h --warmup 10ms --timeout 2m --files " + kind
@@ -142,13 +136,9 @@ func TestFileTables(t *testing.T) {
 	}
 }
 
-var withPush = flag.Bool("push", false, "also run each benchmark of Web Push, at a small size")
-
 // Each benchmark of Web Push fills the rows of its table. It fails unless each device can decrypt its notifications.
 func TestPushTables(t *testing.T) {
-	if !*withPush {
-		t.Skip("it starts two clusters, and waits until notifications are due: add -push")
-	}
+	tier.Nightly(t, "servers")
 	for kind, rows := range map[string]int{"channel": 1, "silent": 2} {
 		t.Run(kind, func(t *testing.T) {
 			var out strings.Builder
@@ -164,13 +154,9 @@ func TestPushTables(t *testing.T) {
 	}
 }
 
-var withErasure = flag.Bool("erase", false, "also run the benchmarks of erasure, at a small size")
-
 // The benchmarks of erasure fill the rows of their tables. The first fails unless the messages go, and all servers purge.
 func TestErasureTables(t *testing.T) {
-	if !*withErasure {
-		t.Skip("it starts three clusters, and waits for purges: add -erase")
-	}
+	tier.Nightly(t, "servers")
 	for args, rows := range map[string]int{
 		"--start 3 --messages 600 --erase room,retention,account --duration 100ms": 3,
 		"--start 1 --retention 1s --duration 1s":                                   diskRows + 1,

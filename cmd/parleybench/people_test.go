@@ -1,18 +1,17 @@
+//go:build slow || nightly
+
 package main
 
 import (
-	"flag"
 	"strings"
 	"testing"
-)
 
-var withPeople = flag.Bool("people", false, "also run the benchmark of a working day, at a small size")
+	"parley/internal/tier"
+)
 
 // In a small working day every message reaches every page, also while the leader is killed.
 func TestWorkdayDeliversEverything(t *testing.T) {
-	if !*withPeople {
-		t.Skip("it takes some seconds: add -people")
-	}
+	tier.Nightly(t, "servers")
 	var out strings.Builder
 	if err := run(t.Context(), strings.Fields("people --people 100 --warmup 100ms --duration 2s --timeout 2m"), &out); err != nil {
 		t.Fatal(err)

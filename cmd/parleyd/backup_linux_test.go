@@ -18,10 +18,11 @@ import (
 
 // No backup goes below an empty mount point. A disk that is mounted over the folder gets backups, with a warning.
 func TestBackupDiskIsNotMounted(t *testing.T) {
+	tier.Nightly(t, "disks")
 	t.Parallel()
 	n := newNights(t)
 	if err := syscall.Mount("tmpfs", n.dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("skipped: it mounts a small disk, which root may do: %v", err)
+		tier.Lacks(t, "root, to mount a small disk: %v", err)
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(n.dir, syscall.MNT_DETACH) })
 	n.pass(time.Hour)

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"net"
@@ -21,12 +20,11 @@ import (
 	"parley/cmd/internal/bucket"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
-
-var weed = flag.String("seaweedfs", "", "the program weed, for TestWithSeaweedFS; see .ci/bucket")
 
 // seaweed is a real S3 service. All its ports are on loopback, and it reports to nobody.
 type seaweed struct {
@@ -84,7 +82,7 @@ func newSeaweed(t *testing.T) *seaweed {
 }
 
 func (s *seaweed) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(*weed, args...)
+	cmd := exec.Command("weed", args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = s.dir, []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}, &s.log, &s.log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
@@ -206,9 +204,8 @@ func (u *bucketUser) unsend(f sentFile) { u.do(chat.Unsend{In: chat.Where{Name: 
 
 // A cluster moves its files to a real S3 service while it runs, backs up there, is restored from there, and outlasts the service.
 func TestWithSeaweedFS(t *testing.T) {
-	if *weed == "" {
-		t.Skip("needs -seaweedfs PROGRAM")
-	}
+	tier.Nightly(t, "buckets")
+	tier.Tool(t, "weed")
 	s3 := newSeaweed(t)
 	u := &bucketUser{servers: found(t, 3, "--auth", "open", "--send-rate", "0"), said: new(logBuffer)}
 	for i := range u.dirs {

@@ -11,10 +11,11 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A server with a page would look the domain up, so these tests run none. .ci/domain has the rest.
+// A server with a page would look the domain up, so these tests run none. .ci/nightly domain has the rest.
 
 // A bad domain or CA is refused before anything is made.
 func TestBadDomainFlags(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	dir, text := filepath.Join(t.TempDir(), "n1"), filepath.Join(t.TempDir(), "text")
 	if err := os.WriteFile(text, []byte("no certificate"), 0o600); err != nil {
@@ -39,6 +40,7 @@ func TestBadDomainFlags(t *testing.T) {
 
 // The domain of init reaches the cluster once: what an operator sets later outlasts a restart.
 func TestDomainOfInit(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1, "--domain", "https://Chat.Example.Test/", "--acme-directory", "https://127.0.0.1:1/dir")
 	serve := func(want string, flags ...string) {
@@ -85,6 +87,7 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 // Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain, and restore
 // says how one does.
 func TestDomainInADrill(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s, file := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir"), filepath.Join(t.TempDir(), "backup")
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off", "--ballast", "0"))

@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -63,6 +64,7 @@ func (m member) finds(with, text string, want bool) {
 
 // An operator sets retentions, deletes rooms and erases accounts. Bad input changes nothing, and neither log has what people wrote.
 func TestErasingThroughAnOperator(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	log := &logBuffer{}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})

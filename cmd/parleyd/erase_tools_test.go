@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -14,14 +13,13 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
-
-var withSweeps = flag.Bool("sweeps", false, "run TestToolsDuringSweeps")
 
 // gatedStore lets a test stop a sweep between two steps: while it is shut, each read waits for the test.
 type gatedStore struct {
@@ -48,9 +46,7 @@ func (g *gatedStore) Rows(ranges []row.Range) (replica.Rows, error) {
 // The tools for a server's data work before, between and after the steps of sweeps, on conversations that begin above number 1 and
 // on messages of an erased author. A cluster that is recovered from such a store finishes the sweeps, and has all that was not erased.
 func TestToolsDuringSweeps(t *testing.T) {
-	if !*withSweeps {
-		t.Skip("needs -sweeps")
-	}
+	tier.Slow(t)
 	gate := &gatedStore{reads: make(chan chan struct{}), over: t.Context().Done()}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, OpenStore: func(dir string, h *realnet.Home) (_ replica.Store, err error) {
 		id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain()}

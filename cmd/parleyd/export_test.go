@@ -21,6 +21,7 @@ import (
 	"parley/cmd/internal/slacktest"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -28,7 +29,6 @@ import (
 )
 
 var (
-	withExports = flag.Bool("exports", false, "run the longer tests of parleyd export")
 	keepExport  = flag.String("keep-export", "", "`DIR` that gets the round trip's export and its summary, for .ci/export")
 	slackSample = flag.String("slack-sample", "", "an export of Slack for TestExportOfAnImport, instead of the generated one")
 )
@@ -51,12 +51,6 @@ func newExportSite(t *testing.T, servers int) *exportSite {
 	s.Cluster.Upgraded()
 	s.o = operator{t: t, dir: s.Dir(0)}
 	return s
-}
-
-func onlyWithExports(t *testing.T) {
-	if !*withExports {
-		t.Skip("needs -exports")
-	}
 }
 
 func (s *exportSite) must(err error) {
@@ -161,6 +155,7 @@ func zipHas(t *testing.T, file string, texts ...string) {
 
 // An export has private conversations only with the flag, and nothing that was taken back. It is recorded, and replaces no file.
 func TestExport(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
 	ada := signUp(t, "ada", s.Addresses())
@@ -188,7 +183,7 @@ func TestExport(t *testing.T) {
 
 // Below feature level 7 and on a stopped server, an export says why it cannot be made, and leaves nothing.
 func TestExportRefusals(t *testing.T) {
-	onlyWithExports(t)
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
 	c.Leader()
@@ -203,7 +198,7 @@ func TestExportRefusals(t *testing.T) {
 
 // A file whose bytes are gone is listed, and the export has all else.
 func TestExportWithoutAFile(t *testing.T) {
-	onlyWithExports(t)
+	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
 	_, files := s.attach(signUp(t, "ada", s.Addresses()), chat.Send{To: chat.General}, "damaged.txt", "first bytes", "sound.txt", "second bytes")
@@ -387,7 +382,7 @@ func differences(before, after []string) (list []string) {
 // A cluster is exported through one of three servers and imported into a new one, where people read the same. The comparison
 // finds each difference that is planted in the export.
 func TestExportRoundTrip(t *testing.T) {
-	onlyWithExports(t)
+	tier.Slow(t)
 	t.Parallel()
 	old := newExportSite(t, 3)
 	old.fillForExport()
@@ -432,7 +427,7 @@ func TestExportRoundTrip(t *testing.T) {
 
 // What was imported from Slack reads the same after it has been exported and imported again.
 func TestExportOfAnImport(t *testing.T) {
-	onlyWithExports(t)
+	tier.Slow(t)
 	t.Parallel()
 	sample := *slackSample
 	if sample == "" {

@@ -19,21 +19,26 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Disks that fail, fill up and hang, under the real binary. .ci/faults runs all of it, and longer.
+// Disks that fail, fill up and hang, under the real binary.
 
 // The leader's disk hangs, and its heartbeats do not: another leads, and what is sent is acknowledged. When
 // the disk is back, so is the server; when it hangs for too long the process ends, for there is no telling
 // what it would do.
 func TestHangingDisk(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "disks")
 	t.Parallel()
 	mayTrace(t)
+	t.Run("briefly", func(t *testing.T) { hangDisk(t, false) })
+	t.Run("too long", func(t *testing.T) { hangDisk(t, true) })
+}
+
+func hangDisk(t *testing.T, tooLong bool) {
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(5)
 	victim := s.leader()
 	delay := "5s"
-	if *occurrences > 0 {
+	if tooLong {
 		delay = "30s"
 	}
 	var said strings.Builder
@@ -55,14 +60,14 @@ func TestHangingDisk(t *testing.T) {
 	realnettest.Until(t, "another leader", func() bool {
 		select {
 		case <-gone:
-			t.Skipf("skipped: strace may not attach to a process: %s", said.String())
+			tier.Lacks(t, "the right to attach strace to a process: %s", said.String())
 		default:
 		}
 		c.say(1)
 		return s.leader() != victim
 	})
 	c.say(20)
-	if *occurrences > 0 {
+	if tooLong {
 		if code := s.wait(victim); code != exitDisk || !strings.Contains(s.running[victim].log.tail(), "the disk has not answered for 20s") {
 			t.Errorf("it ended with %d", code)
 		}
@@ -97,7 +102,7 @@ func TestStoppedLeader(t *testing.T) {
 // One disk is filled to the brim by somebody else: the others go on, and its server still starts and votes.
 // When there is room all are back, without anybody's help, and nothing acknowledged is lost.
 func TestFullDisk(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "disks")
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
 	for i := range s.dirs {
@@ -156,7 +161,7 @@ func onSmallDisk(t *testing.T, dir string) string {
 	t.Helper()
 	disk := t.TempDir()
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"); err != nil {
-		t.Skipf("skipped: a small disk is mounted, which root may do: %v", err)
+		tier.Lacks(t, "root, to mount a small disk: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(disk, syscall.MNT_DETACH); err != nil {

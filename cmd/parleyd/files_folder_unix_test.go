@@ -16,6 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
@@ -39,6 +40,7 @@ func (a *album) copyOf(dir string) (copied string) {
 // A copy of a server's directory keeps its link to the files. Neither a drill nor a server may use that, even while the original is
 // stopped. The original may be renamed, and recovered.
 func TestStoredFilesBelongToOneDirectory(t *testing.T) {
+	tier.Slow(t)
 	a := newAlbum(t, 1)
 	s := a.s
 	a.send(100)
@@ -67,6 +69,7 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 // A restore fills an empty folder that was prepared on another disk, or leaves the files out. Those are then lost, which is a problem
 // until the operator imports them or gives them up.
 func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
+	tier.Slow(t)
 	a, file := newAlbum(t, 1), filepath.Join(t.TempDir(), "backup")
 	f := a.send(100)
 	a.s.on(0, "backup", "create", file)
@@ -106,9 +109,6 @@ func TestRestoreRefusesFilesThatDoNotFit(t *testing.T) {
 
 // bucketAlbum is a cluster of one in this process, with a file in a bucket.
 func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.Cluster, s3 *fakeS3, f chat.File) {
-	if !*withFiles {
-		t.Skip("needs -files")
-	}
 	t.Parallel()
 	s3, credentials := newFakeS3(t), t.TempDir()
 	giveCredentials(t, credentials, bucketSecret)
@@ -127,6 +127,7 @@ func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.
 
 // A missing copy is excused while its bucket is in force, and no longer after off.
 func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
+	tier.Slow(t)
 	a, c, s3, f := bucketAlbum(t, replica.Config{})
 	s3.refuses.Store("GET")
 	a.must(os.Remove(a.copyOn(0, f)))
@@ -142,6 +143,7 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 
 // A copy of a server's directory deletes nothing in the bucket, and says how a directory that was only moved gets that right back.
 func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
+	tier.Slow(t)
 	a, c, s3, f := bucketAlbum(t, replica.Config{FileGrace: 20 * time.Millisecond})
 	outside, err := realnet.ReadOutside(patient(t), c.Dir(0))
 	a.must(err)

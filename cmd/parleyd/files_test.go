@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"crypto/rand"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,11 +12,10 @@ import (
 
 	"parley/cmd/internal/backupfiles"
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
-
-var withFiles = flag.Bool("files", false, "run the tests of files on real servers, TestStoredFiles…")
 
 // album is the files that ada has sent to a cluster of processes.
 type album struct {
@@ -29,9 +27,6 @@ type album struct {
 }
 
 func newAlbum(t *testing.T, servers int) *album {
-	if !*withFiles {
-		t.Skip("needs -files")
-	}
 	t.Parallel()
 	a := &album{t: t, content: map[chat.FileID][]byte{}}
 	s := cluster(t, servers)
@@ -147,6 +142,7 @@ func missingLine(f chat.File) string { return fmt.Sprintf("missing: file %d %q",
 // A backup has all files, also if its server is stopped and has lost some. Damage to a server is found and mended. A damaged backup
 // restores the rest, the cluster declares that file lost, and an import brings it back.
 func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
+	tier.Slow(t)
 	a, dir := newAlbum(t, 3), t.TempDir()
 	s, small, large, last := a.s, a.send(10), a.send(3<<20), a.send(70_000)
 	a.untilEverywhere(2)
@@ -204,6 +200,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 
 // Scheduled backups share their files, and delete one with the last backup that names it. They restore with that folder.
 func TestStoredFilesOfScheduledBackups(t *testing.T) {
+	tier.Slow(t)
 	a, dir := newAlbum(t, 1), t.TempDir()
 	s, shared := a.s, filepath.Join(dir, backupfiles.FolderName)
 	kept, dropped := a.send(5000), a.upload(6000)
@@ -240,6 +237,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 
 // Recover keeps the server's files, takes more from another directory, lists the rest, and spares those that no row names.
 func TestStoredFilesAreKeptByRecover(t *testing.T) {
+	tier.Slow(t)
 	a := newAlbum(t, 3)
 	s, _, elsewhere, gone, unnamed := a.s, a.send(100), a.send(200), a.send(300), a.upload(400)
 	a.untilEverywhere(0)
@@ -268,6 +266,7 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 // While the only copy of a file is on a server that is down, a removal waits. It says why, and goes on
 // once the operator gives the file up.
 func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
+	tier.Slow(t)
 	a := newAlbum(t, 3)
 	s, safe, only := a.s, a.send(100), a.send(200)
 	a.untilEverywhere(0)

@@ -24,7 +24,7 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := os.Symlink(c.Dir(0), filepath.Join(here, "parley-data", name)); err != nil {
-			t.Skipf("it needs symbolic links: %v", err)
+			tier.Lacks(t, "symbolic links: %v", err)
 		}
 	}
 	says := func(dir, data string, code int, want string, args ...string) {

@@ -114,6 +114,7 @@ func TestHintsOfOneServerWork(t *testing.T) {
 
 // Without a majority, status names all problems, and its hint and those of recover lead to a cluster that works.
 func TestHintsWithoutMajorityWork(t *testing.T) {
+	tier.Slow(t)
 	f := newFollower(t, 3)
 	f.serve(f.on(exitNobody, "set"))
 	printed := f.on(exitNoQuorum, "status")

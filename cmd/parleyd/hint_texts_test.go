@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/hinttest"
+	"parley/internal/tier"
 )
 
 func checkedProgram() hinttest.Program {
@@ -26,6 +27,7 @@ func checkedProgram() hinttest.Program {
 
 // Every parleyd command in a string of the programs or in the manual exists, and has what it needs.
 func TestNamedCommandsExist(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	faults, commands := checkedProgram().Faults(hinttest.Texts(t, "../.."))
 	if t.Log(commands, "commands"); len(faults) > 0 || commands < 200 {

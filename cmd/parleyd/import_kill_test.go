@@ -10,10 +10,11 @@ import (
 
 	"parley/cmd/internal/slacktest"
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 )
 
-var killedImport = flag.Int("killed-import", 0, "TestImportKilledFiveTimes imports so many ordinary messages")
+var killedImport = flag.Int("killed-import", 4000, "TestImportKilledFiveTimes imports so many ordinary messages")
 
 // importProgress is how far an import is.
 type importProgress struct{ accounts, begun, messages, finished int }
@@ -72,9 +73,7 @@ func (s *exportSite) finishImport(export string) (b importBalance) {
 
 // An import that is killed in each of its stages ends as an undisturbed one does: with the same balance, and people read the same.
 func TestImportKilledFiveTimes(t *testing.T) {
-	if *killedImport == 0 {
-		t.Skip("needs -killed-import N")
-	}
+	tier.Nightly(t, "servers")
 	export := filepath.Join(t.TempDir(), "slack.zip")
 	counts, err := slacktest.WriteFile(export, *killedImport)
 	if err != nil {

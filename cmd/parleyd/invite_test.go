@@ -7,12 +7,14 @@ import (
 
 	"parley/cmd/internal/invites"
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
 // An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the invite itself.
 func TestOperatorListsAndRevokesInvites(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return false }})
 	run := func(code int, want string, args ...string) string {

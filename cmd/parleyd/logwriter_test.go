@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -69,6 +70,7 @@ func (f *failsOnce) Write(b []byte) (int, error) {
 
 // A server serves, and ends when it is told to, while nobody reads its log, and after whoever did has gone.
 func TestServerWithoutAReaderOfItsLog(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, gone := range []bool{false, true} {
 		s := found(t, 1, "--auth", "open")

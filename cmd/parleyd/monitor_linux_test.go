@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -22,8 +21,6 @@ import (
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
-
-var prometheus = flag.String("prometheus", "", "the `program` for TestAlerts")
 
 func wantNil(t *testing.T, err error) {
 	t.Helper()
@@ -70,7 +67,7 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 		quick := regexp.MustCompile(`(for|_interval): \w+`).ReplaceAllString(string(text), "$1: 500ms")
 		wantNil(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(quick, defaultMetrics, strings.Join(targets, `","`), 1)), 0o600))
 	}
-	cmd := exec.CommandContext(t.Context(), *prometheus, "--web.listen-address", address, "--log.level", "error",
+	cmd := exec.CommandContext(t.Context(), tier.Tool(t, "prometheus"), "--web.listen-address", address, "--log.level", "error",
 		"--config.file", "prometheus.yml", "--storage.tsdb.path", "data")
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
 	wantNil(t, cmd.Start())
@@ -91,9 +88,7 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 
 // In a real Prometheus each query of the dashboard has data, a sound cluster has no alert, and each alert fires when it is caused.
 func TestAlerts(t *testing.T) {
-	if *prometheus == "" {
-		t.Skip("needs -prometheus PROGRAM")
-	}
+	tier.Nightly(t, "alerts")
 	small, backups := t.TempDir(), filepath.Join(t.TempDir(), "backups")
 	mounted := syscall.Mount("tmpfs", small, "tmpfs", 0, "size=256m")
 	t.Cleanup(func() { _ = syscall.Unmount(small, syscall.MNT_DETACH) })
@@ -167,7 +162,7 @@ func TestAlerts(t *testing.T) {
 	start(2)
 	fires("DataDamaged")
 	if mounted != nil {
-		t.Skip("DiskFillsUp needs a small disk, which root can mount:", mounted)
+		tier.Lacks(t, "root, to mount a small disk for DiskFillsUp: %v", mounted)
 	}
 	fires("DiskFillsUp")
 }

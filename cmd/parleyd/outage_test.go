@@ -25,8 +25,7 @@ import (
 // System calls that fail under the real binary, by way of strace. The driver of the database makes system calls of
 // its own, so nothing short of ptrace can get between.
 
-var occurrences = flag.Int("occurrences", 0, "TestFailingCalls begins with each of the first so many calls of a kind, with each error, and "+
-	"TestHangingDisk waits for the watchdog; 0: a taste of it")
+var occurrences = flag.Int("occurrences", 1, "TestFailingCalls begins with each of the first so many calls of a kind; above 1, with each error")
 
 // words are how the errors of Linux read in a message. SQLite has its own for a full disk.
 var words = map[string]*regexp.Regexp{
@@ -74,18 +73,15 @@ func (s span) String() string { return [...]string{"once", "for a stretch", "for
 // System calls on the files of a server fail, while it starts or while it runs: the others go on, and so does the server,
 // by itself, once its disk is well. It names the cause. Nothing acknowledged is lost, and nothing is called damaged.
 func TestFailingCalls(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "disks")
 	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(5)
 	met, lives, tried := map[string]int{}, 0, 0
-	for n := range max(1, *occurrences) {
+	for n := range *occurrences {
 		for k, kind := range calls {
-			if *occurrences == 0 && k > 2 {
-				break
-			}
 			for e, errno := range kind.errors {
 				if *occurrences <= 1 && e > 0 {
 					break
@@ -100,7 +96,7 @@ func TestFailingCalls(t *testing.T) {
 		}
 	}
 	for _, kind := range calls {
-		if met[kind.names] == 0 && *occurrences > 0 {
+		if met[kind.names] == 0 {
 			t.Errorf("%s never failed: nothing was tried", kind.names)
 		}
 	}
@@ -109,14 +105,12 @@ func TestFailingCalls(t *testing.T) {
 		tried, met, lives, len(c.acked))
 }
 
-// mayTrace skips a test where strace is missing or may not do it.
+// mayTrace ends a test where strace is missing or not allowed.
 func mayTrace(t *testing.T) {
 	t.Helper()
-	if _, err := exec.LookPath("strace"); err != nil {
-		t.Skip("skipped: strace is missing (apt-get install strace)")
-	}
+	tier.Tool(t, "strace")
 	if out, err := exec.Command("strace", "-f", "-qq", "-e", "trace=none", "true").CombinedOutput(); err != nil {
-		t.Skipf("skipped: strace may not trace here: %v %s", err, out)
+		tier.Lacks(t, "the right to use strace: %v %s", err, out)
 	}
 }
 
@@ -233,7 +227,7 @@ func (o *outage) attach() {
 	realnettest.Until(o.t, "strace to attach", func() bool {
 		select {
 		case <-gone:
-			o.t.Skipf("skipped: strace may not attach to a process: %s", said.String())
+			tier.Lacks(o.t, "the right to attach strace to a process: %s", said.String())
 		default:
 		}
 		return tracerOf(pid) != 0
@@ -360,7 +354,7 @@ func filesOf(t testing.TB, dir string) []string {
 // All servers meet a short outage of reads while they start, one after the other, and then their disks are well. Nobody
 // has what a server throws away then: all rows and entries are still there, on each of them.
 func TestReadsFailAtEveryStart(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "disks")
 	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)
@@ -407,9 +401,7 @@ func TestReadsFailAtEveryStart(t *testing.T) {
 
 // A disk that never answers is given up: the process ends with 74 and says what to do.
 func TestReadsFailForEver(t *testing.T) {
-	if *occurrences <= 1 {
-		t.Skip("skipped: it takes two minutes (-occurrences 2)")
-	}
+	tier.Nightly(t, "disks")
 	mayTrace(t)
 	s := cluster(t, 3)
 	c := talk(t, s)

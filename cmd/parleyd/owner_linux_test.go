@@ -21,7 +21,7 @@ const nobody = 65534
 func shared(t *testing.T) (dir, program string) {
 	t.Helper()
 	if os.Getuid() != 0 {
-		t.Skip("skipped: it runs the program as several users, which root may do")
+		tier.Lacks(t, "root, to run the program as several users")
 	}
 	dir, err := os.MkdirTemp("", "parleyd-users-")
 	if err != nil {
@@ -47,7 +47,7 @@ func as(user uint32, program string, args ...string) *exec.Cmd {
 // Whatever root does with a server's directory, everything in it belongs to the directory's owner, who can run the server. What
 // a file system has in its root is not the server's: it stays root's, and keeps nobody from anything.
 func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "disks")
 	dir, program := shared(t)
 	data := filepath.Join(dir, "n1")
 	if err := errors.Join(os.MkdirAll(filepath.Join(data, "lost+found"), 0o700), os.Chown(data, nobody, nobody)); err != nil {
@@ -96,6 +96,7 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 
 // Who runs a server in a directory of somebody else's is told whose it is, who he is, and what helps.
 func TestAnotherUsersDirectory(t *testing.T) {
+	tier.Nightly(t, "disks")
 	dir, program := shared(t)
 	s := found(t, 1)
 	data := filepath.Join(dir, "n1")
@@ -131,6 +132,7 @@ func TestAnotherUsersDirectory(t *testing.T) {
 
 // A mount point is filled, a disk that can only be read still gives a backup, and what cannot be is refused with a remedy.
 func TestDirectoriesOfAllKinds(t *testing.T) {
+	tier.Nightly(t, "disks")
 	disk := smallDisk(t, "8m")
 	if err := os.Mkdir(filepath.Join(disk, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -35,6 +36,7 @@ func exampleCertificate(t *testing.T) (dir string) {
 
 // Each row is a series of starts: their flags, and what each runs with. @ is the directory of the certificate.
 func TestRememberedFlagsOfEachStart(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	const (
 		tls     = "--web :443 --web-cert @/cert --web-key @/key --web-url https://example.com --web-name n1.example.com"
@@ -89,6 +91,7 @@ func TestRememberedFlagsOfEachStart(t *testing.T) {
 
 // A restart from another directory needs only --data. What fails is not remembered, and what is remembered and fails says so.
 func TestServerRemembersItsAddresses(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s, certificates, free := found(t, 1), exampleCertificate(t), realnettest.FreeAddresses(t, 4)
 	listen, page, metrics, taken := free[0], free[1], free[2], free[3]

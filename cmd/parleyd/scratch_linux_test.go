@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -19,7 +20,7 @@ func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("skipped: it mounts a small disk, which root may do: %v", err)
+		tier.Lacks(t, "root, to mount a small disk: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
@@ -40,6 +41,7 @@ func nothingIn(t *testing.T, dir string) {
 // Temporary data lies beside the backup, not where temporary files are. Whoever has no room is named, with how much that
 // takes and the flag that helps, and nothing is left there.
 func TestScratchWithoutRoom(t *testing.T) {
+	tier.Nightly(t, "disks")
 	s := found(t, 1)
 	tiny, roomy := smallDisk(t, "64k"), t.TempDir()
 	t.Setenv("TMPDIR", tiny)

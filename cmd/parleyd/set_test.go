@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -32,6 +33,7 @@ func (o operator) sees(command string, code int, want string) {
 
 // Settings and accounts are changed through a follower, twice each, and the other servers follow.
 func TestSetAndUserThroughAFollower(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()

@@ -18,7 +18,7 @@ import (
 
 // A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the WAL (-shm) can be made.
 func TestStartOnAFullDisk(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "disks")
 	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.dirs[0] = onSmallDisk(t, s.dirs[0])
@@ -49,9 +49,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 
 // A server has no file descriptor left, while it runs and when it begins anew.
 func TestDescriptorsRunOut(t *testing.T) {
-	if *occurrences == 0 {
-		t.Skip("skipped: it takes ten seconds until a server wants one (-occurrences 1)")
-	}
+	tier.Nightly(t, "disks")
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(20)
@@ -92,6 +90,6 @@ func (s *servers) limit(i int, files string) {
 	s.t.Helper()
 	out, err := exec.Command("prlimit", "--pid", fmt.Sprint(s.running[i].cmd.Process.Pid), "--nofile="+files).CombinedOutput()
 	if err != nil {
-		s.t.Skipf("skipped: the limit of a process is set with prlimit, and raised by root: %v %s", err, out)
+		tier.Lacks(s.t, "prlimit, and root to raise a limit again: %v %s", err, out)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -15,6 +16,7 @@ import (
 // The same commands make two servers and start them again. The first was killed before it wrote its token, and the second starts
 // before there is one.
 func TestServersWithoutATerminal(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	root, free := t.TempDir(), realnettest.FreeAddresses(t, 3)
 	s := &servers{t: t, addresses: free[:2], dirs: []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, running: make([]*server, 2)}

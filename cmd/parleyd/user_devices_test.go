@@ -7,12 +7,14 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
 
 // An operator ends a device, manages a room without an owner, and makes a reset link. A restored cluster has that link, and it works once.
 func TestOperatorManagesAccountsAndRooms(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	dir, file := c.Dir(0), filepath.Join(t.TempDir(), "backup")

@@ -1,12 +1,11 @@
 package main
 
-// Real senders post to webhooks of real servers. .ci/hooks gets the programs. Each listens on loopback alone, and reports to nobody.
+// Real senders post to webhooks of real servers. .ci/with gets the programs. Each listens on loopback alone, and reports to nobody.
 
 import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -23,15 +22,10 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
-)
-
-var (
-	alertmanagerProgram = flag.String("alertmanager", "", "the program, for TestWebhookOfAlertmanager; see .ci/hooks")
-	appriseProgram      = flag.String("apprise", "", "the program, for TestWebhookOfApprise")
-	giteaProgram        = flag.String("gitea", "", "the program, for TestWebhookOfGitea")
 )
 
 // hookedCluster is three servers with a webhook for ada's room #ops.
@@ -42,9 +36,7 @@ type hookedCluster struct {
 }
 
 func startHooked(t *testing.T, program string) *hookedCluster {
-	if program == "" {
-		t.Skip("needs its sender: run .ci/hooks all")
-	}
+	tier.Tool(t, program)
 	t.Parallel()
 	c := &hookedCluster{servers: cluster(t, 3)}
 	for _, address := range c.addresses {
@@ -136,7 +128,7 @@ func startAlertmanager(t *testing.T, hook string) alertmanager {
 	config := regexp.MustCompile(`(group_\w+): \d\w+`).ReplaceAllString(strings.Replace(string(text), example, hook, 1), "$1: 200ms")
 	dir, address := t.TempDir(), realnettest.FreeAddresses(t, 1)[0]
 	wantNil(t, os.WriteFile(filepath.Join(dir, "alertmanager.yml"), []byte(config), 0o600))
-	cmd := exec.Command(*alertmanagerProgram, "--config.file=alertmanager.yml", "--storage.path=data", "--cluster.listen-address=",
+	cmd := exec.Command("alertmanager", "--config.file=alertmanager.yml", "--storage.path=data", "--cluster.listen-address=",
 		"--web.listen-address="+address, "--web.external-url=http://"+address)
 	cmd.Dir = dir
 	startSender(t, cmd)
@@ -167,7 +159,8 @@ func (a alertmanager) requests(kind string) int {
 // Alerts arrive while the leader is killed, and after a time without a majority. Alertmanager gives no id, so an alert may arrive
 // once more for each of its requests that has failed, and never otherwise.
 func TestWebhookOfAlertmanager(t *testing.T) {
-	c := startHooked(t, *alertmanagerProgram)
+	tier.Nightly(t, "webhooks")
+	c := startHooked(t, "alertmanager")
 	leader := c.leader()
 	asked, third := (leader+1)%3, (leader+2)%3
 	a := startAlertmanager(t, c.hook(asked))
@@ -203,10 +196,11 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 
 // apprise posts with its scheme for Mattermost, and learns that a wrong token has failed. Its slack:// would go to Slack.
 func TestWebhookOfApprise(t *testing.T) {
-	c := startHooked(t, *appriseProgram)
+	tier.Nightly(t, "webhooks")
+	c := startHooked(t, "apprise")
 	notify := func(token string) (string, error) {
 		url := strings.Replace(c.page(1), "http://", "mmost://", 1) + "/" + token
-		cmd := exec.CommandContext(patient(t), *appriseProgram, "-v", "--title", "Backup", "--body", "Grüße: 3 < 4 & **done**", url)
+		cmd := exec.CommandContext(patient(t), "apprise", "-v", "--title", "Backup", "--body", "Grüße: 3 < 4 & **done**", url)
 		cmd.Env = []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8"}
 		said, err := cmd.CombinedOutput()
 		return string(said), err
@@ -261,7 +255,7 @@ func startGitea(t *testing.T) string {
 		wantNil(t, os.Chown(config, nobody, nobody))
 	}
 	gitea := func(args string) *exec.Cmd {
-		cmd := exec.Command(*giteaProgram, append(strings.Fields(args), "--config", config, "--work-path", dir)...)
+		cmd := exec.Command("gitea", append(strings.Fields(args), "--config", config, "--work-path", dir)...)
 		cmd.Dir, cmd.Env, cmd.SysProcAttr = dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, &syscall.SysProcAttr{Credential: user}
 		return cmd
 	}
@@ -281,7 +275,8 @@ func startGitea(t *testing.T) string {
 
 // Gitea tells of an issue and of a push. Each of its requests is passed to all three servers, and is stored once.
 func TestWebhookOfGitea(t *testing.T) {
-	c := startHooked(t, *giteaProgram)
+	tier.Nightly(t, "webhooks")
+	c := startHooked(t, "gitea")
 	hooks, passed := []string{c.hook(0), c.hook(1), c.hook(2)}, make(chan string, 100)
 	tripler := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a part of it would be refused

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parley/internal/tier"
 )
 
 const testDomain = "chat.example.test"
@@ -198,6 +200,7 @@ func TestPausesBetweenOrders(t *testing.T) {
 // For two years, most orders fail or lose their server, while addresses change and operators are impatient. No hour has more than
 // five validations, and the name is never without a certificate.
 func TestYearsOfOrders(t *testing.T) {
+	tier.Slow(t)
 	for seed := range uint64(8) {
 		o, random := &orderer{world: withDomain(t), now: time.Hour}, rand.New(rand.NewPCG(seed, 0))
 		for o.now < 730*day {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"parley/core/row"
+	"parley/internal/tier"
 )
 
 // erasingTeam is a team in which people, operators and the leader also erase.
@@ -347,8 +348,9 @@ func (p *erasingTeam) compareDamaged(all []row.Row) {
 // Random commands, erasures and steps of sweeps leave what the twin has, however far the sweeps are, and whatever restarts, clones
 // and salvages come between. In the end no row holds what was erased. Every refusal is met, and rows of every kind are swept.
 func TestErasureAgreesWithTwin(t *testing.T) {
+	tier.Again(t, "sweeps")
 	met := map[string]bool{}
-	for seed := range cmp.Or(*teamSeeds, 4) {
+	for seed := range cmp.Or(*teamSeeds, tier.Size[uint64](4, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newErasingTeam(t, seed, met)
 			for round := range 6 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/row"
+	"parley/internal/tier"
 )
 
 // importingTeam is an erasingTeam with hooks and bots, into which an operator imports.
@@ -410,8 +411,9 @@ func (p *importingTeam) salvageAll() {
 // Hooks, bots, posts and imports, mixed with all other commands and with erasure, leave what the twin has, whatever restarts, clones
 // and salvages come between. An export gets the twin's messages.
 func TestProgramsAndImportsAgreeWithTwin(t *testing.T) {
+	tier.Again(t, "sweeps")
 	met := map[string]bool{}
-	for seed := range cmp.Or(*teamSeeds, 4) {
+	for seed := range cmp.Or(*teamSeeds, tier.Size[uint64](4, 20)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newImportingTeam(t, seed, met)
 			for round := range 3 {

@@ -5,17 +5,20 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"parley/internal/tier"
 )
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "run only this seed, and print what happens")
 	seedsFlag = flag.Uint64("seeds", 100, "run so many seeds")
-	firstFlag = flag.Uint64("first", 1, "the first of them")
+	firstFlag = flag.Uint64("first", tier.Size[uint64](1, 101), "the first of them")
 )
 
 // Whatever happens to messages, disks and processes, no two servers disagree about what is
 // committed; and once the accidents end, there is a leader, new entries commit, and all catch up.
 func TestStorm(t *testing.T) {
+	tier.Again(t, "sweeps")
 	if *seedFlag != 0 {
 		w := storm(*seedFlag, true)
 		t.Log(w.trace.String())

@@ -5,6 +5,7 @@
 //	go test -tags nightly ./...    nightly: all the rest, which .ci/nightly runs in parts
 //
 // A test calls Slow, Nightly or Again in its own body, outside any condition, because CI finds the calls by reading the source.
+// A file that is costly to compile has the constraint "slow || nightly" instead of calls of Slow.
 package tier
 
 import (
@@ -21,10 +22,15 @@ import (
 // Slow puts a test into the slow tier.
 func Slow(t testing.TB) {
 	t.Helper()
-	if !hasTag("slow") && !hasTag("nightly") && !isNamed(t) {
+	if !hasTag("slow") && !hasTag("nightly") && !isNamed(t) && !slowIsIncluded {
 		t.Skip("it runs with -tags slow")
 	}
 }
+
+var slowIsIncluded bool
+
+// IncludeSlow lets slow tests run without their tag. It is for the TestMain of package sim, whose flags are promised to work as released.
+func IncludeSlow() { slowIsIncluded = true }
 
 // Nightly puts a test into the nightly tier, and into a part of .ci/nightly.
 func Nightly(t testing.TB, part string) {
@@ -34,7 +40,7 @@ func Nightly(t testing.TB, part string) {
 	}
 }
 
-// Again has a part of .ci/nightly run a test or a benchmark too, for example at a larger Size or in another browser.
+// Again has a part of .ci/nightly run a test too, for example at a larger Size or in another browser.
 // The test stays in its tier, so the call itself does nothing.
 func Again(_ testing.TB, part string) {}
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"flag"
 	"io"
 	"reflect"
 	"strings"
@@ -13,20 +12,17 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
 
-var allImportTests = flag.Bool("imports", false, "also run the test of imports, which takes a second")
-
 // An import that is backed up inside a thread goes on in the restored cluster. Half done and done, the rows are what the log makes of
 // its beginning, as parleyd verify --deep demands. Tokens outlast a restore.
 func TestRestoreDuringAnImport(t *testing.T) {
-	if !*allImportTests {
-		t.Skip("it takes seconds: run it with -imports")
-	}
+	tier.Slow(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})

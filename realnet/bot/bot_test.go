@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -118,6 +119,7 @@ func TestRefusalDoesNotStopTheBot(t *testing.T) {
 
 // Open says what is wrong, and a failed attempt does not spoil the directory.
 func TestOpenRefuses(t *testing.T) {
+	tier.Slow(t)
 	w := newTeam(t, 1)
 	refuses := func(dir string, cfg Config, want string) {
 		t.Helper()
@@ -136,11 +138,9 @@ func TestOpenRefuses(t *testing.T) {
 	refuses(t.TempDir(), w.login, "the bot runs elsewhere")
 	w.must(b.Close())
 	refuses(w.dir, Config{Name: "other"}, "belongs to echo")
-	if *slow { // the client asks again before it believes it
-		wrong := trust.Invitation{Servers: w.cluster.Addresses(), Keys: []trust.Key{{1, 2, 3}}}
-		if _, err := Open(w.ctx, w.dir, Config{Server: wrong.String()}); !errors.As(err, new(*trust.TLSError)) {
-			t.Errorf("a server with another key gives %v", err)
-		}
+	wrong := trust.Invitation{Servers: w.cluster.Addresses(), Keys: []trust.Key{{1, 2, 3}}}
+	if _, err := Open(w.ctx, w.dir, Config{Server: wrong.String()}); !errors.As(err, new(*trust.TLSError)) {
+		t.Errorf("a server with another key gives %v", err)
 	}
 	w.open(w.dir, Config{})
 	files, _ := filepath.Glob(filepath.Join(w.dir, "*"))
@@ -225,7 +225,7 @@ func TestTakenOverBotEnds(t *testing.T) {
 
 // After a long absence one event names many messages. Each is yielded once, also if the bot stops among them.
 func TestCatchUpIsExpanded(t *testing.T) {
-	onlyWithSlow(t)
+	tier.Slow(t)
 	w := newTeam(t, 1)
 	var want, got []string
 	for i := range chat.RoomQueue + catchUpPage + 20 {

@@ -14,14 +14,15 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
-var kills = flag.Int("kills", 30, "how often a test with -slow kills its bot")
+var kills = flag.Int("kills", 30, "how often a test kills its bot")
 
 // The bot of the manual answers each message once, however often it is killed, and also when the leader dies.
 func TestManualBotAnswersOnce(t *testing.T) {
-	onlyWithSlow(t)
+	tier.Slow(t)
 	w := newTeam(t, 3)
 	page, err := os.ReadFile("../../docs/programming/bots.md")
 	w.must(err)
@@ -71,7 +72,7 @@ func talk(run int, text string) (answer []string) {
 
 // People get the whole answer of one run, and nothing of another.
 func TestAnswerIsWholeAndOfOneRun(t *testing.T) {
-	onlyWithSlow(t)
+	tier.Slow(t)
 	w := newTeam(t, 3)
 	self, err := os.Executable()
 	w.must(err)
@@ -101,7 +102,7 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 		c.said = append(c.said, "@echo "+text)
 		w.do(c.who, chat.Send{To: c.with, Body: "@echo " + text})
 	}
-	round, unfinished := 0, 0
+	round, unfinished, random := 0, 0, rand.New(rand.NewPCG(1, 1))
 	for ; round < *kills || unfinished == 0; round++ {
 		if round > *kills+200 {
 			w.Fatal("no kill falls between storing an answer and finishing it")
@@ -109,7 +110,7 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 		before := w.stored()
 		kill := w.startBot(program)
 		for i := range 2 {
-			write(all[rand.N(len(all))], fmt.Sprint(round, "/", i))
+			write(all[random.IntN(len(all))], fmt.Sprint(round, "/", i))
 		}
 		if round > 5 && round%4 != 0 { // the others are killed while they start or log in
 			w.cluster.Until("the bot stores an answer", func() bool { return w.stored().Keys > before.Keys })
@@ -120,7 +121,7 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 			write(all[0], fmt.Sprint(round, "/leader"))
 			w.cluster.Abort(leader)
 		}
-		<-time.After(rand.N(10 * time.Millisecond)) // it only chooses the moment: any is right
+		<-time.After(time.Duration(random.IntN(10_000)) * time.Microsecond) // it only chooses the moment: any is right
 		if kill(); len(w.stored().Pending) > 0 {
 			unfinished++
 		}

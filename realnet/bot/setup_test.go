@@ -2,7 +2,6 @@ package bot
 
 import (
 	"context"
-	"flag"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -16,20 +15,12 @@ import (
 	"parley/realnet/trust"
 )
 
-var slow = flag.Bool("slow", false, "also run the tests that take seconds: they kill bots, fill queues and restore clusters")
-
 func TestMain(m *testing.M) {
 	if os.Getenv(beTalkativeBot) != "" {
 		talkativeBot()
 	}
 	slog.SetDefault(slog.New(slog.DiscardHandler))
 	os.Exit(realnettest.Main(m))
-}
-
-func onlyWithSlow(t *testing.T) {
-	if !*slow {
-		t.Skip("needs -slow")
-	}
 }
 
 // team is a cluster with ada, and the bot echo in her room #ops.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"flag"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -21,10 +20,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/wire"
 )
-
-var slowTransfers = flag.Bool("slow-transfers", false, "also test transfers that wait for a silent server")
 
 // fakeFiles is the one file of a fakeCluster, and what its servers were asked about it.
 type fakeFiles struct {
@@ -128,9 +126,7 @@ var failures = map[string]func(context.Context, *fakeServer) error{
 func eachFailure(t *testing.T, test func(*testing.T, *fakeFiles, *Client)) {
 	for name, fail := range failures {
 		t.Run(name, func(t *testing.T) {
-			if t.Parallel(); name == "is cut off" && !*slowTransfers {
-				t.Skip("it takes seconds: run with -slow-transfers")
-			}
+			t.Parallel()
 			f, c := withFile(t, func(ctx context.Context, s *fakeServer, attempt int, offset int64) error {
 				if attempt == 1 && offset == 2*wire.PartSize {
 					return fail(ctx, s)
@@ -144,6 +140,7 @@ func eachFailure(t *testing.T, test func(*testing.T, *fakeFiles, *Client)) {
 
 // An upload starts again with the same key, at a server that only the cluster has named.
 func TestUploadMovesToAnotherServer(t *testing.T) {
+	tier.Slow(t)
 	eachFailure(t, func(t *testing.T, f *fakeFiles, c *Client) {
 		u, sent := f.upload(), int64(0)
 		u.Progress = func(n int64) { sent = n }
@@ -156,6 +153,7 @@ func TestUploadMovesToAnotherServer(t *testing.T) {
 
 // A download goes on from where it was.
 func TestDownloadResumesAtAnotherServer(t *testing.T) {
+	tier.Slow(t)
 	eachFailure(t, func(t *testing.T, f *fakeFiles, c *Client) {
 		var got bytes.Buffer
 		_, err := c.Download(t.Context(), Download{File: fileOf(f.content).Key(), To: &got})

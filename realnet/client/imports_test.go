@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // serverParts lists what a package links of the server and of SQLite. Of the packages below realnet, it allows those named here.
@@ -28,6 +30,7 @@ func serverParts(t *testing.T, pkg string) []string {
 
 // A program that only chats, or records what it saw, contains neither the server nor SQLite.
 func TestClientLinksNoServer(t *testing.T) {
+	tier.Slow(t)
 	for _, pkg := range []string{".", "../recording"} {
 		if parts := serverParts(t, pkg); len(parts) > 0 {
 			t.Errorf("%s links %v", pkg, parts)

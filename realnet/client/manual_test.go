@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package client_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -38,7 +39,6 @@ func buildManualClient(t *testing.T) string {
 
 // The client in the manual signs up, and answers each message once.
 func TestManualClient(t *testing.T) {
-	tier.Slow(t)
 	t.Parallel()
 	program := buildManualClient(t)
 	c := realnettest.Start(t, realnettest.Options{Size: 1})

@@ -20,6 +20,7 @@ import (
 // at once.
 func TestFailingDisk(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
 	base := sqlite.NewPlatter()
@@ -56,6 +57,7 @@ func TestFailingDisk(t *testing.T) {
 
 // Each sync fails while a snapshot is installed, and no acknowledged save is lost.
 func TestFailingSyncDuringInstall(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	used := used{t: t, tr: truthOf(t, 14, func(step int, l *life) replica.Save {
 		if step == 5 {
@@ -80,6 +82,7 @@ func TestFailingSyncDuringInstall(t *testing.T) {
 // Every operation of a purge fails, of one that rewrites the database and of one that does not. No save is lost, and a store
 // that goes on after a failed purge keeps what it acknowledges.
 func TestFailingDiskDuringPurge(t *testing.T) {
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	used := used{t: t, purges: true, tr: truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1, 3000) })}
 	base := sqlite.NewPlatter()
@@ -90,7 +93,7 @@ func TestFailingDiskDuringPurge(t *testing.T) {
 	runs, noticed := 0, 0
 	for _, kind := range sqlite.Kinds {
 		for nth := used.beforePurge[kind] + 1; nth <= healthy.Done(kind); nth++ {
-			if runs++; runs%(*everyNth**everyNth) == 0 {
+			if runs++; runs%tier.Size(*everyNth**everyNth, 9) == 0 {
 				f := failures[kind][nth%len(failures[kind])]
 				if f.Kind, f.Nth = kind, nth; used.failing(base.Copy(), f) {
 					noticed++

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/core/row"
+	"parley/internal/tier"
 )
 
 // Both kinds of table, with heads of records of 4 and 8 bytes.
@@ -174,6 +175,7 @@ func TestPagesThatSQLiteRefuses(t *testing.T) {
 
 // The same goes for each bit of the database's head: one says that pages are reserved for a map of the others.
 func TestEachBitOfTheHead(t *testing.T) {
+	tier.Slow(t)
 	made := makePages(t)
 	for bit := range 8 * headerSize {
 		b := slices.Clone(made.bytes)

@@ -78,7 +78,7 @@ func TestTheOldDatabaseIsNotHeld(t *testing.T) {
 	}
 	open, err := filepath.Glob("/proc/self/fd/*")
 	if err != nil || len(open) == 0 {
-		t.Skip("skipped: this system does not say what is open")
+		tier.Lacks(t, "/proc")
 	}
 	for _, fd := range open {
 		if to, _ := os.Readlink(fd); strings.HasPrefix(to, path) && strings.HasSuffix(to, "(deleted)") {

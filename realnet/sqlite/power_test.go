@@ -15,13 +15,14 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
 var (
 	crashesEach = flag.Int("crashes", 1, "disks of each kind of loss for every moment in TestPowerLoss")
-	everyNth    = flag.Int("every", 7, "TestPowerLoss and TestFailingDisk try one case in so many; CI tries all")
-	crashSeed   = flag.Uint64("crashseed", 1, "for the random ones among them")
+	everyNth    = flag.Int("every", tier.Size(7, 1), "TestPowerLoss and TestFailingDisk try one case in so many")
+	crashSeed   = flag.Uint64("crashseed", tier.Size[uint64](1, 2), "for the random ones among them")
 )
 
 // truth is what a store must hold after each of its saves, found out by the reference.
@@ -339,6 +340,7 @@ func sweep(tr *truth, r *sqlite.Record, each, stride int) *findings {
 // that was acknowledged, at most the one under way besides, and nothing else; and so it is when power
 // fails again while that is found out.
 func TestPowerLoss(t *testing.T) {
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	tr := someTruth(t)
 	r := recorded(t, tr, func(*sqlite.Store) {})

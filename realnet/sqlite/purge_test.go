@@ -20,10 +20,11 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
-var purgeSeeds = flag.Int("purges", 1, "TestPurgeForgets and TestPurgeBesideSaves try so many seeds")
+var purgeSeeds = flag.Int("purges", tier.Size(1, 3), "TestPurgeForgets and TestPurgeBesideSaves try so many seeds")
 
 // A text is its mark, again and again: "<", seven digits, ">".
 const markSize = 9
@@ -237,6 +238,7 @@ func (c *churn) size() int { return c.disk.Bits("node.db") / 8 }
 // After a purge no file holds a text that was deleted, overwritten, cut, compacted or replaced by a snapshot. That takes
 // no rewrite, neither after a restart.
 func TestPurgeForgets(t *testing.T) {
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	for seed := range *purgeSeeds {
 		c := newChurn(t, seed)
@@ -340,6 +342,7 @@ func TestPurgeRepacks(t *testing.T) {
 // A purge, with or without a rewrite, runs beside saves, an install, readers and exports. It loses none of their changes, and
 // forgets what was dead when it began.
 func TestPurgeBesideSaves(t *testing.T) {
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	for seed := range 2 * *purgeSeeds {
 		c := newChurn(t, seed)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
@@ -19,12 +20,12 @@ func TestReread(t *testing.T) {
 		t.Fatal(err)
 	}
 	if cached(t, path) == 0 {
-		t.Skip("skipped: this file system keeps nothing in memory")
+		tier.Lacks(t, "a file system with a page cache")
 	}
 	var st syscall.Statfs_t
 	const tmpfs = 0x01021994
 	if err := syscall.Statfs(path, &st); err != nil || st.Type == tmpfs {
-		t.Skipf("skipped: temporary files have no disk here: %v", err)
+		tier.Lacks(t, "a TMPDIR on a disk: %v", err)
 	}
 	if err := sqlite.Reread(path); err != nil {
 		t.Fatal(err)

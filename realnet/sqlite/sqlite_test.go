@@ -11,6 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )
 
@@ -77,6 +78,7 @@ func few(t *testing.T) {
 
 // Random lives of this store and of the reference are the same.
 func TestDiffer(t *testing.T) {
+	tier.Slow(t)
 	few(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		pick := func(n int) int { return rapid.IntRange(0, n-1).Draw(rt, "pick") }

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	scopeFlag = flag.String("scope", "quick", "explore the scope of this name; quick, daily (what CI runs) or patient: those; new: an empty one of three nodes")
+	scopeFlag = flag.String("scope", tier.Size("quick", "daily"), "explore the scope of this name; quick, daily or patient: those; new: an empty one of three nodes")
 	setFlag   = flag.String("set", "", "change it: nodes=2,timeouts=3,impatient=1+3,instant=1,elect=1/2,…")
 )
 
@@ -24,6 +24,7 @@ var (
 //	go test ./sim/explore -run TestScope -count=1 -v -scope=new -set=nodes=3,timeouts=1,crashes=1
 func TestScope(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "sweeps")
 	for _, s := range chosen(t) {
 		for pair := range strings.SplitSeq(*setFlag, ",") {
 			if field, value, ok := strings.Cut(pair, "="); ok {

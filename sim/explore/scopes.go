@@ -24,7 +24,7 @@ func quickScopes() []Scope {
 	}
 }
 
-// everyDayScopes take seconds each, a minute together: CI runs them.
+// everyDayScopes take seconds each, a minute together: CI runs them each night.
 func everyDayScopes() []Scope {
 	return []Scope{
 		{Name: "two campaigns", Nodes: 3, Timeouts: 2, Instant: true},

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package weboutbox
 
 import (
@@ -10,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/dop251/goja"
+
+	"parley/internal/tier"
 )
 
 func failoverSource() string {
@@ -342,6 +346,7 @@ func (p *page) judge(tookMs int) error {
 
 // A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an outdated cookie.
 func TestPageFollowsTheCluster(t *testing.T) {
+	tier.Again(t, "sweeps")
 	t.Parallel()
 	script := compile(failoverSource())
 	for seed := range *seeds {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package weboutbox
 
 import (
@@ -13,7 +15,7 @@ import (
 	"parley/internal/tier"
 )
 
-var seeds = flag.Uint64("seeds", 128, "how many worlds; each 64 have all combinations of faults")
+var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000), "how many worlds; each 64 have all combinations of faults")
 
 func source() string { return string(must(os.ReadFile("../../realnet/web/page/outbox.js"))) }
 
@@ -94,6 +96,7 @@ func (w *world) checkTold(l *line, done bool) error {
 
 // Each command takes effect at most once and in order, gets an answer, and that answer is true.
 func TestPageExactlyOnce(t *testing.T) {
+	tier.Again(t, "sweeps")
 	script, met := compile(source()), map[string]int{}
 	for seed := range *seeds {
 		w := run(script, seed)
@@ -185,7 +188,6 @@ func TestRollbackScripts(t *testing.T) {
 
 // The worlds notice each of these changes to outbox.js.
 func TestPagePlantedBugs(t *testing.T) {
-	tier.Slow(t)
 	for _, bug := range []struct {
 		name, right, wrong, noticed string
 		faults                      uint64

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,9 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-)
 
-var large = flag.Bool("large", false, "run TestGibibyteNeedsLittleMemory")
+	"parley/internal/tier"
+)
 
 type zeros struct{}
 
@@ -22,9 +21,7 @@ func (zeros) ReadAt(p []byte, _ int64) (int, error) {
 
 // To move 1 GiB allocates less than 32 MB in all: up from a file, up from a stream, and down. The service here keeps no bytes.
 func TestGibibyteNeedsLittleMemory(t *testing.T) {
-	if !*large {
-		t.Skip("needs -large")
-	}
+	tier.Nightly(t, "buckets")
 	const size = 1 << 30
 	f, content := newFake(t), func() *io.SectionReader { return io.NewSectionReader(zeros{}, 0, size) }
 	f.Bucket = Open(f.at, f.credentials)

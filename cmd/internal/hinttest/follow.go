@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 var placeholder = regexp.MustCompile(`'[^']*'|\b[A-Z][A-Z_:]+\b`)
@@ -35,7 +37,7 @@ func Command(t testing.TB, printed, where string, fill map[string]string) []stri
 		return name
 	})
 	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skipf("it needs a shell to split the command: %v", err)
+		tier.Lacks(t, "a shell to split the command: %v", err)
 	}
 	out, err := exec.Command("sh", "-c", `printf '%s\n'`+command).Output()
 	if err != nil {

@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"parley/internal/tier"
 )
 
-var seeds = flag.Int("seeds", 15, "how many random exports to import")
+var seeds = flag.Int("seeds", tier.Size(15, 300), "how many random exports to import")
 
 // randomExport draws from so few names, ids and times that they collide in every way.
 func randomExport(r *rand.Rand) export {
@@ -48,6 +50,7 @@ func randomExport(r *rand.Rand) export {
 
 // The cluster takes all of any export, and kills make no difference.
 func TestRandomExports(t *testing.T) {
+	tier.Again(t, "sweeps")
 	for seed := range *seeds {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
 		x, undisturbed, killed := randomExport(r), inUse(t), inUse(t)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parley/internal/tier"
 )
 
 // Quantiles are within three digits of the truth, and nothing is lost above the longest.
@@ -47,7 +49,7 @@ func TestLatencies(t *testing.T) {
 // A process that works has used the processor, and one that does not exist has not.
 func TestProcess(t *testing.T) {
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
-		t.Skip("this system does not tell")
+		tier.Lacks(t, "/proc")
 	}
 	for begin := CPU(os.Getpid()); CPU(os.Getpid()) < begin+0.02; {
 	}

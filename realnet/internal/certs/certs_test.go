@@ -19,7 +19,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// Whole orders are tested with Pebble: see .ci/domain.
+// Whole orders are tested with Pebble: see .ci/nightly domain.
 
 // Whatever a CA answers becomes one short line with the next step. Only a CA that is away is asked again soon.
 func TestFailuresOfTheCA(t *testing.T) {

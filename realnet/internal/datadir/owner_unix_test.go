@@ -7,15 +7,18 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"parley/internal/tier"
 )
 
 // What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed. A link does not
 // give that user a file of root's.
 func TestNewFilesBelongToTheOwner(t *testing.T) {
+	tier.Nightly(t, "disks")
 	const nobody = 65534
 	dir := t.TempDir()
 	if err := os.Chown(dir, nobody, nobody); err != nil {
-		t.Skipf("skipped: it needs root: %v", err)
+		tier.Lacks(t, "root: %v", err)
 	}
 	seen, ballast := filepath.Join(dir, "seen.json"), filepath.Join(dir, "ballast")
 	roots, link := filepath.Join(t.TempDir(), "file"), filepath.Join(dir, "link")

@@ -237,8 +237,9 @@ func TestPreview(t *testing.T) {
 	framed := image.NewRGBA(image.Rect(0, 0, 96, 32)) // only its middle has colours
 	draw.Draw(framed, image.Rect(32, 0, 64, 32), quarters(32, 32, "RGBW"), image.Point{}, draw.Src)
 	noise := image.NewGray(image.Rect(0, 0, 400, 300))
+	random := rand.New(rand.NewPCG(1, 1))
 	for i := range noise.Pix {
-		noise.Pix[i] = uint8(rand.N(200))
+		noise.Pix[i] = uint8(random.IntN(200))
 	}
 	for i, c := range []struct {
 		data  []byte

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parley/internal/tier"
 )
 
 func parseAll(list string) (ips []netip.Addr) {
@@ -89,7 +91,7 @@ func TestListenSaysWhatIsMissing(t *testing.T) {
 // A server listens at those addresses of its name that the machine has, and at one that the name gets later.
 func TestListenFollowsName(t *testing.T) {
 	if second, err := net.Listen("tcp", "127.0.0.2:0"); err != nil || second.Close() != nil {
-		t.Skip("this system has one loopback address")
+		tier.Lacks(t, "a second loopback address")
 	}
 	answers, again := make(chan string, 3), make(chan time.Time)
 	for _, list := range []string{"192.0.2.1 127.0.0.1", "", "127.0.0.2"} {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/tier"
 	"parley/realnet/internal/webpush/pushtest"
 )
 
@@ -57,11 +58,12 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-// The package http_ece, which is not ours, reads what a service gets from Send. .ci/webpush installs it and runs this test.
+// The package http_ece, which is not ours, reads what a service gets from Send.
 func TestHTTPECEDecrypts(t *testing.T) {
+	tier.Nightly(t, "webpush")
 	library := os.Getenv("PARLEY_HTTP_ECE")
 	if library == "" {
-		t.Skip("run .ci/webpush")
+		tier.Lacks(t, "the directory of http_ece in PARLEY_HTTP_ECE")
 	}
 	const script = `
 		const [library, key, authSecret] = process.argv.slice(1);

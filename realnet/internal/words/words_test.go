@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"parley/internal/tier"
 )
 
 // Matches covers what the index finds, with its marks and signs, and nothing else.
@@ -56,7 +58,7 @@ func TestEveryLetterFolds(t *testing.T) {
 func TestVersionNamesTheRules(t *testing.T) {
 	t.Parallel()
 	if !strings.HasSuffix(Version, "/15.0.0/15.0.0") {
-		t.Skip("the sum is of Unicode 15; other tables change Version by themselves")
+		tier.Lacks(t, "the tables of Unicode 15, or a new sum: other tables change Version by themselves")
 	}
 	sum := sha256.New()
 	fmt.Fprintln(sum, Terms("don’t C++17 C# ASP.NET +1 мой ёж 1️⃣ 🇩🇪🇪🇸 👍🏽 ไหม้"))

@@ -52,7 +52,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 
 // A server that knows the public name of its page prints invites as links.
 func TestInviteIsALink(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 1)
 	c.stop()
 	c.restart(1, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example/")

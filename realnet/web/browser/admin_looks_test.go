@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // troubledCluster is what /api/cluster says of files, backups and certificates in trouble. The dates are filled in.
@@ -29,6 +30,7 @@ const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n
 
 // As TestLooks, for the administration, devices, reset links and warnings.
 func TestLooksOfAdministration(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	converse(c)
 	c.person(chat.Signup{Name: "maximiliane.von.hohenzollern.sig"})

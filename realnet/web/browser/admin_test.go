@@ -34,7 +34,6 @@ func (c *cluster) give(cmd chat.Command) {
 
 // startTeam gives a cluster that allows several devices, and the page of its administrator ada.
 func startTeam(t *testing.T, size int) (*cluster, *tab) {
-	tier.Nightly(t, "page")
 	c := startCluster(t, size)
 	realnettest.Until(t, "a setting to be taken", func() bool { // not before the servers have told each other their versions
 		_, err := realnet.Operate(t.Context(), c.dir(1), chat.Set{Name: "login-policy", Value: "multi"})
@@ -82,6 +81,8 @@ func (p *tab) lists(titles ...any) {
 
 // An administrator finds an account and changes it, revokes an invite, changes a setting, and helps somebody who has forgotten the password.
 func TestAdministration(t *testing.T) {
+	tier.Slow(t)
+	tier.Again(t, "firefox")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
 	c.person(chat.Signup{Name: "carla"})
@@ -134,6 +135,7 @@ func TestAdministration(t *testing.T) {
 
 // A reset link that is used up or cut off leaves the browser's account alone. A good one signs that account out, in all tabs.
 func TestResetLinkInAnothersBrowser(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.person(chat.Signup{Name: "b.o.b"})
 	newLink := func() string {
@@ -162,6 +164,7 @@ func TestResetLinkInAnothersBrowser(t *testing.T) {
 
 // If the answer to the use of a reset link is lost, the page signs in all the same.
 func TestResetLinkLosesItsAnswer(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.person(chat.Signup{Name: "bob"})
 	ada.clicks("Administration", "bob", "Reset password", "Create a reset link")
@@ -178,6 +181,7 @@ func TestResetLinkLosesItsAnswer(t *testing.T) {
 
 // People end their own devices, and administrators those of others. A label stays text, and the ended browser says who did it.
 func TestDevices(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	laptop := open(t, c.url).signUp("bob")
 	phone := open(t, c.url).signIn("bob", password)
@@ -201,6 +205,7 @@ func TestDevices(t *testing.T) {
 
 // What an administrator decides about an account does not reach a namesake who has come meanwhile.
 func TestAdministrationSparesNamesakes(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := c.person(chat.Signup{Name: "bob"})
 	ada.clicks("Administration", "bob", "Reset password")
@@ -212,6 +217,7 @@ func TestAdministrationSparesNamesakes(t *testing.T) {
 
 // Administrators see all rooms. They manage those without an owner, and cannot see into a private one that has owners.
 func TestAllRooms(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := c.person(chat.Signup{Name: "bob"})
 	for i := range 120 {
@@ -235,6 +241,7 @@ func TestAllRooms(t *testing.T) {
 
 // An administrator gives an owner to a private room that has none. The dialog shows the result, and the owner's short name finds the room.
 func TestPrivateRoomGetsAnOwner(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob, room := c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#ops"}
 	c.person(chat.Signup{Name: "cy"})
@@ -250,6 +257,7 @@ func TestPrivateRoomGetsAnOwner(t *testing.T) {
 
 // The keyboard alone changes a setting, and keeps its place. Back closes a dialog, then the administration. A reload stays in it.
 func TestAdministrationByKeyboardAndBack(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	ada.write("textarea", "a draft")
 	tabTo := func(text string) {

@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -137,6 +138,7 @@ const holdFileViews = `{
 
 // Nothing moves when the scripts for files arrive, or the pictures. The large view works with keys, a finger and Back.
 func TestPicturesKeepTheirPlaceAndOpenLarge(t *testing.T) {
+	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
 	root, _ := ada.share("Before and after", sample{"chart.png", "chart()"})
 	ada.share("", sample{"dawn.png", "hills(1600, 1000, 20)"}, sample{"tower.png", "hills(300, 900, 200)"}, sample{"notes.txt", "'notes'"}, sample{"hum.wav", "hum(1)"})
@@ -204,6 +206,7 @@ func TestPicturesKeepTheirPlaceAndOpenLarge(t *testing.T) {
 
 // Players seek, and play on when their row is drawn again. One plays at a time.
 func TestPlayersSeekAndPlayOn(t *testing.T) {
+	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
 	sent, _ := ada.share("Listen", sample{"hum.wav", "hum(300)"})
 	ada.share("", sample{"sunrise.webm", "film()"})
@@ -228,6 +231,7 @@ func TestPlayersSeekAndPlayOn(t *testing.T) {
 
 // What is no picture is a card, whatever its name says. Names stay text in cards, quotes, lists and hits.
 func TestFileCardsListAndSearch(t *testing.T) {
+	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
 	ada.click("Files")
 	ada.sees(".hint", "Nobody has shared a file in #general")
@@ -285,6 +289,7 @@ func TestFileCardsListAndSearch(t *testing.T) {
 
 // A file of which no server has a copy is shown as lost, and the administration counts it. There the limits can be set, too.
 func TestLostFileAndAdministrationOfFiles(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)
 	ada.share("", sample{"notes.txt", "'x'.repeat(1536)"})
 	gone := ada.store(sample{"dawn.png", "hills(400, 300, 20)"})
@@ -311,6 +316,7 @@ func TestLostFileAndAdministrationOfFiles(t *testing.T) {
 
 // A photo takes the place of the letter. It, a picture and a player go on at the next server when the page's own dies.
 func TestPhotosAndFilesOutliveTheirServer(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 3)
 	check(t, ada.window.navigate(c.pageOf(1))) // behind c.url, dev would choose the server
 	ada.sees("#title", "#general")
@@ -360,9 +366,7 @@ func (p *tab) choosePhoto(blob string) {
 
 // With -shots, this takes the picture of docs/using/files.md.
 func TestLooksOfFiles(t *testing.T) {
-	if *shots == "" {
-		t.Skip("runs with -shots")
-	}
+	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)
 	bob := sharer{open(t, c.url).signUp("bob"), c.person(chat.Login{Name: "bob"})}
 	bob.client.do(chat.SetPhoto{File: bob.store(sample{"me.png", "hills(300, 300, 190)"}).id()})

@@ -39,7 +39,7 @@ func (p *tab) axeFindings(onlyColours bool) []string {
 func TestAxeFindsPlantedFaults(t *testing.T) {
 	tier.Nightly(t, "page")
 	if *axePath == "" {
-		t.Skip("no axe-core: name its axe.min.js with -axe or in PARLEY_AXE. TestLooks runs without it, too")
+		tier.Lacks(t, "axe-core: name its axe.min.js with -axe or in PARLEY_AXE")
 	}
 	ada := open(t, startCluster(t, 1).url)
 	ada.sees("h1", "Create")

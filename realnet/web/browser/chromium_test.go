@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -87,7 +88,7 @@ func (w chromiumWindow) screenshot() ([]byte, error) {
 func (p *tab) onlyInChromium() {
 	p.t.Helper()
 	if p.ctx == nil {
-		p.t.Skip("the rest needs Chromium's DevTools protocol")
+		tier.Lacks(p.t, "Chromium's DevTools protocol from here on")
 	}
 }
 

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 )
 
 // People sign out and in while the page's own server is frozen. When that is back, it gets the new cookie, so the page can turn to it.
 func TestSignInAndOutDuringOutage(t *testing.T) {
+	tier.Nightly(t, "failover")
 	onlyIsolated(t)
 	for _, l := range layouts {
 		t.Run(l.name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -42,6 +43,7 @@ func trustingChromium(t *testing.T, rootFile string) *browser {
 // Three empty machines become a team over HTTPS with at most two commands each. People go on talking, and certificates are
 // renewed, while the first machine is dead.
 func TestDomainFromThreeEmptyMachines(t *testing.T) {
+	tier.Nightly(t, "domain")
 	n := startInternet(t)
 	_, root := n.startCA(36 * time.Second)
 	chromium := trustingChromium(t, root)
@@ -111,6 +113,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 // A cluster that exists gets a domain. Each mistake has a message with the next step, and the cluster goes on by itself when the
 // cause is gone. It keeps its certificates through a bad change, and through a restore.
 func TestDomainWithBadInput(t *testing.T) {
+	tier.Nightly(t, "domain")
 	const refused, own = "refused.example.test", "n1." + teamName
 	n := startInternet(t)
 	m := n.newMachine(1)

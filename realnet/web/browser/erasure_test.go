@@ -33,6 +33,7 @@ func (p *tab) hasReceiptOf(text string) {
 // In a room a report is dismissed, and messages are removed in place. The author's closed browser drops its receipt when it is back,
 // and takes an old message back once an operator allows that.
 func TestReportAndRemove(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
 	carla := c.person(chat.Signup{Name: "carla"})
@@ -139,6 +140,7 @@ var erasedPicture = sample{"dot.png", "new Promise((done) => Object.assign(docum
 // An erased account's messages and reactions leave the timeline, quotes, hits, drafts and conversations that were left. A deleted room
 // goes while it is open. A wrong name changes nothing, and what the user has written stays.
 func TestEraseAccountsAndDeleteRoom(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
 	carla, dmitri := c.person(chat.Signup{Name: "carla"}), c.person(chat.Signup{Name: "dmitri"})
@@ -219,6 +221,7 @@ func (p *tab) lookAtDraft(text string) {
 
 // Retention is set after a preview, and bad days change nothing. Members see it. Old messages go from an open room, thread and receipts.
 func TestRetention(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
 	ada.clicks("Administration", "Retention", "The cluster")

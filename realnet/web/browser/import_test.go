@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet"
 )
 
@@ -73,6 +74,7 @@ func (i importer) importGeneral() {
 
 // Imported conversations appear in an open page, with nothing unread. The new #general takes the place of the open one, and its draft.
 func TestImportAppears(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	ada.write("textarea", "a draft")
 	i := startImport(t, c)
@@ -104,6 +106,7 @@ func TestImportAppears(t *testing.T) {
 
 // An administrator sees who has not come yet, and makes a personal invite, which welcomes. An unfinished import can be deleted.
 func TestPersonalInvite(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	i := startImport(t, c)
 	i.begin(chat.BeginImport{Name: "#half"}, chat.ImportMessage{Body: "hello"})
@@ -129,6 +132,7 @@ func TestPersonalInvite(t *testing.T) {
 
 // As TestLooks, for webhooks, bots and what was imported.
 func TestLooksOfProgramsAndImports(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	i := startImport(t, c)
 	i.importGeneral()

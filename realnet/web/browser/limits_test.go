@@ -12,7 +12,7 @@ import (
 )
 
 // The page names the limit that refuses something. It leaves the rooms of one inviter, and archives those of one creator.
-func TestLimitsAndCleaning(t *testing.T) {
+func TestPageLimitsAndCleaning(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")

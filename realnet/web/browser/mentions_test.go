@@ -15,7 +15,7 @@ import (
 // Replies notify followers and those mentioned. With "Mentions only", @channel, @here and a quoted reply do too. The lists and the
 // search lead to each message, and the count of threads with news outlasts a reload.
 func TestMentionsAndFollowedThreads(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 1)
 	bob := c.named("bob", "Bob Okafor")
 	ada := open(t, c.url).signUp("ada")

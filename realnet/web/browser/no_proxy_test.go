@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -27,6 +28,7 @@ func eachFailover(visit func(names []string, scenario func(testing.TB) outageTim
 
 // Without a proxy, pages go on when their server fails. They can be reloaded meanwhile, and nothing is lost or doubled.
 func TestFailover(t *testing.T) {
+	tier.Nightly(t, "failover")
 	onlyIsolated(t)
 	eachFailover(func(names []string, scenario func(testing.TB) outageTimes) {
 		t.Run(strings.Join(names, "/"), func(t *testing.T) { scenario(t) })
@@ -43,6 +45,7 @@ func BenchmarkFailover(b *testing.B) {
 
 // Pages stay open, and go on without a reload, while all three servers are replaced. The shared name keeps the old addresses.
 func TestAllServersReplaced(t *testing.T) {
+	tier.Nightly(t, "failover")
 	onlyIsolated(t)
 	for _, b := range browsers {
 		for _, l := range layouts {

@@ -89,7 +89,7 @@ func (p *tab) withFakePush(url string, s *pushService) *tab {
 // A device subscribes from the offer, and says what fails. Its tabs replace a lost subscription once. It notifies by itself only
 // while it has no Web Push, and signing out ends the subscription.
 func TestSubscribing(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c, service := startCluster(t, 1), startPushService(t)
 	c.give(chat.Set{Name: "push-delay", Value: "1s"})
 	bob := c.person(chat.Signup{Name: "bob"})
@@ -260,6 +260,7 @@ func TestReadingAThreadStopsItsPush(t *testing.T) {
 
 // With a released server the page notifies by itself, keeps its own choices, and says what waits for the upgrade.
 func TestReleasedPageServerLacksNotifications(t *testing.T) {
+	tier.Nightly(t, "promises")
 	c, upgrade := releasedCluster(t, 1)
 	upgrade()
 	f := startFileProxy(t, c)

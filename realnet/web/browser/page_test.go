@@ -21,6 +21,8 @@ import (
 
 // Two people sign up and talk while the leader is killed. Both see each message once, in order.
 func TestTalkWhileTheLeaderIsKilled(t *testing.T) {
+	tier.Slow(t)
+	tier.Again(t, "firefox")
 	c := startCluster(t, 3)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	ada.say("before")
@@ -36,7 +38,7 @@ func TestTalkWhileTheLeaderIsKilled(t *testing.T) {
 
 // What is written without a majority survives a reload, shows in a second tab, and is sent once.
 func TestReloadAndSecondTab(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 3)
 	ada := open(t, c.url).signUp("ada")
 	second := ada.another(c.url)
@@ -115,7 +117,8 @@ const markup = `<img src=x onerror="alert(1)"><script>alert(2)</script>&amp;`
 
 // Markup stays text in names, messages, quotes, topics, search results and the labels of devices.
 func TestMarkupStaysText(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
+	tier.Again(t, "firefox")
 	c := startCluster(t, 1)
 	ada := open(t, c.url)
 	asText := func(css string) {
@@ -170,7 +173,7 @@ func (p *tab) findsInTheEnd(expression string, args ...any) {
 
 // Counts, mentions, notifications and the line for new messages follow what was read, and what is muted.
 func TestUnreadAndNotifications(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	title := func(want string) { t.Helper(); ada.until("document.title === $[0] + ' · Parley'", want) }
@@ -210,7 +213,7 @@ func TestUnreadAndNotifications(t *testing.T) {
 
 // A private room from its creation to a member's removal, with edits; then a public one that is read before it is joined.
 func TestRoomsAndEdits(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 1)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	ada.click("Find or create a room")

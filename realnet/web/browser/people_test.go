@@ -218,7 +218,7 @@ func TestGroupByKeyboard(t *testing.T) {
 
 // A group closes when one of its people goes. It does not take the place of a new group with the same names, and it offers no text
 // field after one has left it.
-func TestClosedGroup(t *testing.T) {
+func TestPageShowsClosedGroup(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	ada, cy := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "cy"})
@@ -243,6 +243,7 @@ func TestClosedGroup(t *testing.T) {
 
 // A guest comes by an invite, waits for a room, and is offered nothing that would be refused. Others see who is a guest.
 func TestGuestOnAPhone(t *testing.T) {
+	tier.Slow(t)
 	c, ada := startTeam(t, 1)
 	c.person(chat.Signup{Name: "hidden"})
 	ada.clicks("Invite people", "Guests")

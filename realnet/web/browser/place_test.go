@@ -207,7 +207,7 @@ func TestCacheIsBounded(t *testing.T) {
 
 // Drafts, replies and edits outlast another room and a reload, and all tabs share them. Signing out leaves nothing of them.
 func TestDraftsAreKept(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 1)
 	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
 	bob.createRoom("#ops", "ada")

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -53,6 +54,7 @@ func (p *tab) hasAuthors(want string) {
 // An owner makes a webhook. Its messages have a mark that a person cannot get, and it is not taken for the account of its name.
 // An administrator revokes it, and the owner another.
 func TestWebhooks(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
 	namesake, mimic := c.named("alerts", "Alice Lerts"), c.named("eve", "alerts bot")
@@ -97,6 +99,7 @@ func TestWebhooks(t *testing.T) {
 
 // An administrator makes a bot, replaces its token and revokes that. The bot is marked in lists, on its card and at its messages.
 func TestBots(t *testing.T) {
+	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
 	ada.clicks("Administration", "Create a bot")

@@ -16,10 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
-var proxyPrograms = flag.String("proxies", "nginx,caddy,haproxy,traefik", "the `programs` on PATH that BenchmarkProxies runs")
+var proxyPrograms = flag.String("proxies", "nginx,caddy,haproxy,traefik", "the `programs` on PATH that the tests of proxies run")
 
 // behindProxy has the flags of docs/operating/proxies.md.
 var behindProxy = layout{"proxy", "https://" + proxyName, func(_ string, node int) []string {
@@ -56,7 +57,7 @@ func (s *site) startProxy(name string) {
 		check(s.t, os.WriteFile(filepath.Join(s.data, filepath.Base(file)), []byte(local.Replace(string(text))), 0o600))
 	}
 	check(s.t, os.WriteFile(filepath.Join(s.data, "main.conf"), []byte(nginxMain), 0o600))
-	cmd := exec.Command(name, proxyArguments[name]...)
+	cmd := exec.Command(tier.Tool(s.t, name), proxyArguments[name]...)
 	cmd.Dir, cmd.Env = s.data, append(os.Environ(), "HOME="+s.data, "XDG_CONFIG_HOME="+s.data, "XDG_DATA_HOME="+s.data)
 	proxy := startCommand(s.t, cmd)
 	s.t.Cleanup(func() { _ = syscall.Kill(proxy.pid, syscall.SIGKILL) }) // some would wait for open connections
@@ -87,14 +88,11 @@ func (s *site) awaitPage() {
 	})
 }
 
-// Behind each proxy of the manual, the pages' server is killed or frozen. It prints a table for docs/performance.md, and fails if
-// anything is lost or doubled. At last one server is killed and one frozen: the third must still serve the page.
-func BenchmarkProxies(b *testing.B) {
-	onlyIsolated(b)
-	var table outageTable
+// eachProxyFault goes through the proxies, and the faults of the server behind them.
+func eachProxyFault(visit func(names []string, scenario func(testing.TB) outageTimes)) {
 	for name := range strings.SplitSeq(*proxyPrograms, ",") {
 		for _, f := range []fault{killed, frozen} {
-			table.measure(b, []string{name, f.name}, func(t testing.TB) outageTimes {
+			visit([]string{name, f.name}, func(t testing.TB) outageTimes {
 				s := startSite(t, behindProxy, false)
 				s.startProxy(name)
 				times := beginOutage(s, chosenBrowser(t)).survive(f)
@@ -106,6 +104,23 @@ func BenchmarkProxies(b *testing.B) {
 			})
 		}
 	}
+}
+
+// Behind each proxy of the manual, the pages' server is killed or frozen, and nothing is lost or doubled. At last one server is
+// killed and one frozen: the third must still serve the page.
+func TestProxies(t *testing.T) {
+	tier.Nightly(t, "proxies")
+	onlyIsolated(t)
+	eachProxyFault(func(names []string, scenario func(testing.TB) outageTimes) {
+		t.Run(strings.Join(names, "/"), func(t *testing.T) { scenario(t) })
+	})
+}
+
+// The times of TestProxies, as a table for docs/performance.md.
+func BenchmarkProxies(b *testing.B) {
+	onlyIsolated(b)
+	var table outageTable
+	eachProxyFault(func(names []string, scenario func(testing.TB) outageTimes) { table.measure(b, names, scenario) })
 	table.print("proxy", "the page's server is")
 }
 

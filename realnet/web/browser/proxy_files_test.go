@@ -15,23 +15,25 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
-var uploadOver = flag.Duration("upload-over", 0, "how long the upload of BenchmarkFilesThroughProxies takes")
+var uploadOver = flag.Duration("upload-over", 0, "how long the upload of TestFilesThroughProxies takes")
 
 // Through each proxy of the manual, a file above the proxies' default limits is uploaded and read in parts. A file that is too large
 // gets the server's own refusal before its bytes are sent, so the proxy does not hold the body back.
-func BenchmarkFilesThroughProxies(b *testing.B) {
-	onlyIsolated(b)
+func TestFilesThroughProxies(t *testing.T) {
+	tier.Nightly(t, "proxies")
+	onlyIsolated(t)
 	for name := range strings.SplitSeq(*proxyPrograms, ",") {
-		b.Run(name, func(b *testing.B) {
-			s := startSite(b, behindProxy, false)
+		t.Run(name, func(t *testing.T) {
+			s := startSite(t, behindProxy, false)
 			s.startProxy(name)
 			jar, _ := cookiejar.New(nil)
 			c := proxyClient{s, &http.Client{Jar: jar, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.ca}, ForceAttemptHTTP2: true}}}
 			c.want(http.StatusOK, c.request("POST", "/api/session", strings.NewReader(`{"signup":{"name":"ada"},"password":"right"}`)))
-			realnettest.Until(b, "a server that takes files", func() bool {
+			realnettest.Until(t, "a server that takes files", func() bool {
 				status, _ := c.do(c.request("POST", "/api/files/check?key=1&size=1", nil))
 				return status == http.StatusNoContent
 			})
@@ -41,11 +43,11 @@ func BenchmarkFilesThroughProxies(b *testing.B) {
 			upload := c.request("POST", "/api/files?key=1&name=a.bin", slowReader{bytes.NewReader(data), *uploadOver / time.Duration(len(data))})
 			upload.ContentLength = int64(len(data))
 			var file struct{ Key string }
-			check(b, json.Unmarshal(c.want(http.StatusOK, upload), &file))
+			check(t, json.Unmarshal(c.want(http.StatusOK, upload), &file))
 			for part, want := range map[string][]byte{"bytes=2000000-2000999": data[2_000_000:2_001_000], "bytes=1-": data[1:]} {
 				seek := c.request("GET", "/api/files/"+file.Key, nil)
 				if seek.Header.Set("Range", part); !bytes.Equal(c.want(http.StatusPartialContent, seek), want) {
-					b.Errorf("%s are not those of the file", part)
+					t.Errorf("%s are not those of the file", part)
 				}
 			}
 
@@ -57,7 +59,7 @@ func BenchmarkFilesThroughProxies(b *testing.B) {
 			}{io.MultiReader(bytes.NewReader(data[:32<<10]), rest), rest})
 			huge.ContentLength = 1 << 30
 			if said := c.want(http.StatusRequestEntityTooLarge, huge); !bytes.Contains(said, []byte("max-file=")) {
-				b.Errorf("the refusal is not the server's: %s", said)
+				t.Errorf("the refusal is not the server's: %s", said)
 			}
 		})
 	}

@@ -59,7 +59,7 @@ func (p *tab) hasUnreadReplies(root chat.Result, following bool, unread int) {
 // Two people talk in a thread while the leader is killed: one with the keyboard alone, the other on a phone. Each reply is there once,
 // and the room has only the one that was also sent to it.
 func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 3)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	adasRoom, adasThread := ada.roomAndThread()
@@ -277,6 +277,7 @@ func TestLooksOfThreads(t *testing.T) {
 // At a released server, and at today's before the cluster is upgraded, the page reads a long room. It refuses a reply in a thread,
 // which would otherwise stand in the room, and keeps its text. @channel counts once the cluster is upgraded.
 func TestReleasedPageServerLacksThreads(t *testing.T) {
+	tier.Nightly(t, "promises")
 	c, upgrade := releasedCluster(t, 1)
 	serveAgain := c.serveAlone()
 	upgrade()

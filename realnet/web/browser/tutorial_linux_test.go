@@ -20,6 +20,8 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"parley/internal/tier"
 )
 
 // The tutorial runs in the network of .ci/isolate, from which no packet leaves. Its names, addresses, ports and paths are those of
@@ -52,6 +54,7 @@ var inProse = map[string]func(*reader){
 
 // Each command of the tutorial works on three machines, and prints what the page shows.
 func TestDomainTutorial(t *testing.T) {
+	tier.Nightly(t, "domain")
 	r := startReader(t)
 	steps, _ := parseTutorial(readTutorial(t))
 	done := 0

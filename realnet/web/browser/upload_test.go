@@ -150,7 +150,7 @@ const lastUpload = `await import('/v/' + Start.version + '/upload_store.js').the
 
 // Files are pasted, chosen and dropped, in a room and in a thread. They stay with their draft, and an edit changes only the text.
 func TestSendFiles(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Slow(t)
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	room, thread := ada.roomAndThread()

@@ -1,0 +1,53 @@
+// Command choose prints the arguments with which go test runs only the slow tests, or only those of one nightly part.
+// It reads the tests' source, so no script needs a list of their names. It runs at the top of the repository:
+//
+//	go test $(go run ./internal/tier/choose slow ./realnet ./sim)
+//	go test $(go run ./internal/tier/choose disks)
+package main
+
+import (
+	"fmt"
+	"log"
+	"os"
+	"path"
+	"slices"
+	"strings"
+)
+
+func main() {
+	log.SetFlags(0)
+	if len(os.Args) < 2 {
+		log.Fatal("usage: choose slow|PART [[except] DIRECTORY…]")
+	}
+	src, err := readSource(os.DirFS("."))
+	if err != nil {
+		log.Fatalf("read the tests: %v", err)
+	}
+	args, err := arguments(src.tests, os.Args[1], os.Args[2:])
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(strings.Join(args, "\n"))
+}
+
+// arguments makes go test run the tests of a part that are in one of dirs, or in none of them if the first is "except".
+// Without dirs it looks everywhere.
+func arguments(tests []test, part string, dirs []string) ([]string, error) {
+	var names, packages []string
+	except := len(dirs) == 0 || dirs[0] == "except"
+	for _, t := range tests {
+		isListed := slices.ContainsFunc(dirs, func(dir string) bool { return path.Clean(dir) == t.dir })
+		if isListed != except && t.runsIn(part) {
+			names, packages = append(names, t.name), append(packages, "./"+t.dir)
+		}
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("there is no test of %q to run: want slow, or a part that tier.Nightly or tier.Again names", part)
+	}
+	tag := "nightly"
+	if part == slow {
+		tag = slow
+	}
+	slices.Sort(packages)
+	return append([]string{"-tags=" + tag, "-run=^(" + strings.Join(names, "|") + ")$"}, slices.Compact(packages)...), nil
+}

@@ -1,0 +1,190 @@
+package main
+
+import (
+	"fmt"
+	"go/ast"
+	"go/build"
+	"go/doc"
+	"go/parser"
+	"go/token"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The plain and the slow tier each count as one part. All other parts are nightly.
+const plain, slow = "plain", "slow"
+
+// test is a test, a fuzz test or an example with an output.
+type test struct {
+	dir, name string
+	part      string
+	again     []string // the nightly parts that run it too
+}
+
+func (t test) runsIn(part string) bool { return t.part == part || slices.Contains(t.again, part) }
+
+// source is what the Go files of a tree say about its tests.
+type source struct {
+	tests   []test   // of the main module
+	modules []string // directories of the other modules, whose tests CI runs all at once
+	faults  []string // places at which a test could silently not run
+
+	tree  fs.FS
+	files *token.FileSet
+}
+
+func readSource(tree fs.FS) (*source, error) {
+	s := &source{tree: tree, files: token.NewFileSet()}
+	return s, fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+			return err
+		case entry.IsDir() && (entry.Name() == "testdata" || entry.Name()[0] == '.'):
+			return fs.SkipDir
+		case entry.IsDir():
+			if _, err := fs.Stat(tree, name+"/go.mod"); err == nil {
+				s.modules = append(s.modules, name)
+			}
+		case strings.HasSuffix(name, ".go") && name != "internal/tier/tier.go":
+			return s.readFile(name)
+		}
+		return nil
+	})
+}
+
+var testName = regexp.MustCompile(`^(Test|Fuzz|Example)(\P{Ll}|$)`)
+
+func (s *source) readFile(name string) error {
+	text, err := fs.ReadFile(s.tree, name)
+	isTestFile := strings.HasSuffix(name, "_test.go")
+	if err != nil || !isTestFile && !strings.Contains(string(text), `"testing"`) {
+		return err
+	}
+	file, err := parser.ParseFile(s.files, name, text, parser.ParseComments)
+	if err != nil {
+		return err
+	}
+	part, isBuilt := s.firstTier(name), s.isBuiltWith(name, "nightly")
+	inOtherModule := slices.ContainsFunc(s.modules, func(dir string) bool { return strings.HasPrefix(name, dir+"/") })
+	for _, decl := range file.Decls {
+		f, ok := decl.(*ast.FuncDecl)
+		if !ok || !isTestFile || f.Recv != nil || !testName.MatchString(f.Name.Name) || f.Name.Name == "TestMain" {
+			s.findHiddenSkips(decl)
+			continue
+		}
+		t := s.readTest(f, test{dir: path.Dir(name), name: f.Name.Name, part: part})
+		if !isBuilt || !inOtherModule && part == "" && (t.part == "" || t.part == slow) {
+			s.fault(f, "the file's build constraint keeps %s out of its tier", t.name)
+		}
+		if !inOtherModule {
+			s.tests = append(s.tests, t)
+		}
+	}
+	for _, example := range doc.Examples(file) {
+		if example.Output == "" && !example.EmptyOutput {
+			s.fault(example.Code, "Example%s has no Output comment, so it never runs", example.Name)
+		}
+	}
+	return nil
+}
+
+// firstTier returns plain or slow if that tier builds the file.
+func (s *source) firstTier(name string) string {
+	for _, tier := range []string{plain, slow} {
+		if s.isBuiltWith(name, tier) {
+			return tier
+		}
+	}
+	return ""
+}
+
+// isBuiltWith reports whether CI's machines build the file with this tag.
+func (s *source) isBuiltWith(name, tag string) bool {
+	ci := build.Context{GOOS: "linux", GOARCH: "amd64", BuildTags: []string{tag}, ReleaseTags: build.Default.ReleaseTags, JoinPath: path.Join,
+		OpenFile: func(name string) (io.ReadCloser, error) { return s.tree.Open(name) }}
+	matches, err := ci.MatchFile(path.Split(name))
+	return matches && err == nil
+}
+
+// readTest adds what the function's own statements say about its tier.
+func (s *source) readTest(f *ast.FuncDecl, t test) test {
+	for _, statement := range f.Body.List {
+		var name, part string
+		if e, ok := statement.(*ast.ExprStmt); ok {
+			name, part = calledName(e.X), lastLiteral(e.X)
+		}
+		switch {
+		case name == "tier.Slow":
+			t.part = slow
+		case name == "tier.Nightly" && part != "":
+			t.part = part
+		case name == "tier.Again" && part != "":
+			t.again = append(t.again, part)
+		default:
+			s.findHiddenSkips(statement)
+		}
+	}
+	return t
+}
+
+var (
+	tierCall = regexp.MustCompile(`^tier\.(Slow|Nightly|Again)$`)
+	skipCall = regexp.MustCompile(`\.Skip(f|Now)?$`)
+)
+
+// findHiddenSkips notes each call below the node that could skip a test without CI knowing.
+func (s *source) findHiddenSkips(node ast.Node) {
+	if f, ok := node.(*ast.FuncDecl); ok && slices.ContainsFunc(f.Type.Params.List, maySkip) {
+		return
+	}
+	for n := range ast.Preorder(node) {
+		switch name := calledName(n); {
+		case tierCall.MatchString(name):
+			s.fault(n, "CI cannot see this %s: call it in the test's own body, and write out the part", name)
+		case skipCall.MatchString(name):
+			s.fault(n, "nobody would notice this skip: name a tier, or call tier.Lacks")
+		}
+	}
+}
+
+// maySkip reports whether a parameter is a benchmark, or rapid's T, which skips only one generated step.
+func maySkip(parameter *ast.Field) bool {
+	pointer, ok := parameter.Type.(*ast.StarExpr)
+	return ok && slices.Contains([]string{"testing.B", "rapid.T"}, dottedName(pointer.X))
+}
+
+func (s *source) fault(at ast.Node, format string, args ...any) {
+	s.faults = append(s.faults, fmt.Sprintf("%s: %s", s.files.Position(at.Pos()), fmt.Sprintf(format, args...)))
+}
+
+// calledName returns "a.b" for the call a.b(…), and "" for a node that is no call.
+func calledName(n ast.Node) string {
+	if call, ok := n.(*ast.CallExpr); ok {
+		return dottedName(call.Fun)
+	}
+	return ""
+}
+
+func dottedName(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return dottedName(e.X) + "." + e.Sel.Name
+	}
+	return ""
+}
+
+// lastLiteral returns "b" for the call f(a, "b").
+func lastLiteral(e ast.Expr) string {
+	if call, ok := e.(*ast.CallExpr); ok && len(call.Args) > 0 {
+		if literal, ok := call.Args[len(call.Args)-1].(*ast.BasicLit); ok {
+			return strings.Trim(literal.Value, `"`)
+		}
+	}
+	return ""
+}
