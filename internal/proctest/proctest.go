@@ -1,0 +1,105 @@
+// Package proctest gives tests the programs that they run as processes: today's, and those of each release.
+package proctest
+
+import (
+	"archive/tar"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Build puts today's build of a main package, such as "cmd/parleyd", into dir, unless it is there. It returns the program's path.
+func Build(t testing.TB, dir, pkg string) string {
+	t.Helper()
+	program := filepath.Join(dir, path.Base(pkg))
+	defer lock(program)()
+	if _, err := os.Stat(program); err != nil {
+		// Unlike go build, go run keeps what it links in Go's cache. So all test packages share one link.
+		output(t, root(t), "go", "run", "-exec", "cp", "./"+pkg, program)
+	}
+	return program
+}
+
+var locks sync.Map // by path
+
+// lock keeps the parallel tests of one process from making the same file twice.
+func lock(path string) (unlock func()) {
+	mu, _ := locks.LoadOrStore(path, new(sync.Mutex))
+	mu.(*sync.Mutex).Lock()
+	return mu.(*sync.Mutex).Unlock
+}
+
+// root returns the directory of the module.
+func root(t testing.TB) string {
+	t.Helper()
+	dir, err := findRoot()
+	check(t, err)
+	return dir
+}
+
+// findRoot also reads each directory of the sources. go test keeps a result until something changes that the test itself has read,
+// and does not see what the compiler reads.
+var findRoot = sync.OnceValues(func() (string, error) {
+	goMod, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Dir(strings.TrimSpace(string(goMod)))
+	return dir, filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && d.Name() == ".git" {
+			return fs.SkipDir
+		}
+		return err
+	})
+})
+
+// Untar writes the directories and regular files of a tar archive into dir.
+func Untar(t testing.TB, archive io.Reader, dir string) {
+	t.Helper()
+	into, err := os.OpenRoot(dir)
+	check(t, err)
+	defer into.Close()
+	for r := tar.NewReader(archive); ; {
+		h, err := r.Next()
+		if err == io.EOF {
+			return
+		}
+		check(t, err)
+		switch name, mode := path.Clean(h.Name), h.FileInfo().Mode().Perm(); h.Typeflag {
+		case tar.TypeDir:
+			check(t, into.MkdirAll(name, mode))
+		case tar.TypeLink:
+			check(t, into.Link(h.Linkname, name))
+		case tar.TypeReg:
+			content, err := io.ReadAll(r)
+			check(t, err)
+			check(t, into.WriteFile(name, content, mode))
+		}
+	}
+}
+
+// output runs a command that must succeed.
+func output(t testing.TB, dir, name string, args ...string) []byte {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := exec.Command(name, args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s in %s: %v\n%s", cmd, dir, err, &stderr)
+	}
+	return out
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
