@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,48 +11,47 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/realnet/realnettest"
 )
 
 // binaries is a directory with parley and parleyd of one version.
 type binaries string
 
+// today gets each program when a test first runs it.
 var today binaries
 
 func TestMain(m *testing.M) {
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "parley-today-")
-	if err == nil {
-		defer os.RemoveAll(dir)
-		today, err = binaries(dir), build(dir)
-	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "build today's commands:", err)
-		return 1
+		panic(err)
 	}
-	return m.Run()
+	defer os.RemoveAll(dir)
+	today = binaries(dir)
+	realnettest.Main(m)
 }
 
-// build makes today's commands. go test keeps the result of a test until a file or directory changes that the test itself has
-// read, and does not see what the compiler reads: so each directory of the sources is read here.
-func build(dir string) error {
-	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
-		if name := d.Name(); name == ".git" || name == "testdata" {
-			return fs.SkipDir
+func (b binaries) command(t testing.TB, name string, args ...string) *exec.Cmd {
+	if b == today {
+		proctest.Build(t, string(b), "cmd/"+name)
+	}
+	return exec.Command(filepath.Join(string(b), name), args...)
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func contains(t testing.TB, out string, texts ...string) {
+	t.Helper()
+	for _, want := range texts {
+		if !strings.Contains(out, want) {
+			t.Errorf("want %q in\n%s", want, out)
 		}
-		return err
-	})
-	if err != nil {
-		return err
 	}
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+string(filepath.Separator), "../../cmd/parley", "../../cmd/parleyd").CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%w\n%s", err, out)
-	}
-	return nil
 }
 
 // result is what a command did.
@@ -71,7 +69,7 @@ type person struct {
 }
 
 func (p person) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(string(p.version), "parley"), args...)
+	cmd := p.version.command(p.t, "parley", args...)
 	cmd.Env = append(os.Environ(), "TZ=UTC", "NO_COLOR=1", "PARLEY_HOME="+p.home, "PARLEY_SERVER="+strings.Join(p.servers, ","),
 		"PARLEY_PROFILE=", "PARLEY_COLOR=", "PARLEY_PASSWORD_FILE=")
 	return cmd
@@ -109,18 +107,20 @@ func finish(t testing.TB, cmd *exec.Cmd) result {
 	return result{cmd.ProcessState.ExitCode(), out.String(), errors.String()}
 }
 
-func (b binaries) parleyd(args ...string) *exec.Cmd {
-	return exec.Command(filepath.Join(string(b), "parleyd"), args...)
-}
-
-// operate demands that a command of parleyd ends well, and gives what it printed.
-func (b binaries) operate(t testing.TB, args ...string) string {
+// succeed demands that a command ends well, and gives what it printed.
+func succeed(t testing.TB, cmd *exec.Cmd) string {
 	t.Helper()
-	r := finish(t, b.parleyd(args...))
+	r := finish(t, cmd)
 	if r.code != 0 {
-		t.Fatalf("parleyd %s: exit code %d\n%s%s", strings.Join(args, " "), r.code, r.out, r.errors)
+		t.Fatalf("%s: exit code %d\n%s%s", cmd, r.code, r.out, r.errors)
 	}
 	return r.out
+}
+
+// operate runs a command of parleyd, which must succeed.
+func (b binaries) operate(t testing.TB, args ...string) string {
+	t.Helper()
+	return succeed(t, b.command(t, "parleyd", args...))
 }
 
 // servers are the processes of one cluster, n1 first.
@@ -184,7 +184,7 @@ func (s *servers) start(i int, version binaries, flags ...string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	r := &server{cmd: version.parleyd(append([]string{"serve", "--data", s.dirs[i]}, flags...)...), log: log, ended: make(chan struct{})}
+	r := &server{cmd: version.command(s.t, "parleyd", append([]string{"serve", "--data", s.dirs[i]}, flags...)...), log: log, ended: make(chan struct{})}
 	r.cmd.Stdout, r.cmd.Stderr = log, log
 	if err := r.cmd.Start(); err != nil {
 		s.t.Fatal(err)
@@ -201,6 +201,19 @@ func (s *servers) startAll(version binaries) {
 	for i := range s.dirs {
 		s.start(i, version)
 	}
+}
+
+// serve starts the only server, and waits until it leads.
+func (s *servers) serve(version binaries, flags ...string) *servers {
+	s.t.Helper()
+	s.start(0, version, flags...)
+	s.leader(version)
+	return s
+}
+
+// person has a new, empty directory.
+func (s *servers) person(version binaries, name string) person {
+	return person{t: s.t, version: version, home: filepath.Join(s.t.TempDir(), name), servers: s.addresses}
 }
 
 // end sends a signal, waits for the end, and gives the exit code: -1 after SIGKILL.
@@ -255,7 +268,7 @@ type status struct {
 
 func (s *servers) status(version binaries) (v status) {
 	s.t.Helper()
-	r := finish(s.t, version.parleyd("status", "--json", "--server", strings.Join(s.addresses, ",")))
+	r := finish(s.t, version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.addresses, ",")))
 	if err := json.Unmarshal([]byte(r.out), &v); err != nil {
 		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.out, r.errors)
 	}
@@ -266,7 +279,7 @@ func (s *servers) status(version binaries) (v status) {
 func (s *servers) accounts() uint64 {
 	s.t.Helper()
 	var v status
-	r := finish(s.t, today.parleyd("status", "--json", "--data", s.dirs[0]))
+	r := finish(s.t, today.command(s.t, "parleyd", "status", "--json", "--data", s.dirs[0]))
 	if err := json.Unmarshal([]byte(r.out), &v); err != nil || len(v.Members) == 0 {
 		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.out, r.errors)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // answer is what a script sees of one command.
@@ -23,39 +24,51 @@ type answer struct {
 
 // varying are the fields that two runs need not agree on: texts for people, times, positions, and what is drawn at random.
 var varying = strings.Fields(`msg hint at chain device pos applied term server version uid meaning allowed indexed invite
-	address key cluster_id digest index durable commit behind sessions feeds leader_for_ms uptime_ms fsync_p99_us free_bytes feature_level`)
+	address key cluster_id digest index durable commit behind sessions feeds leader_for_ms uptime_ms fsync_p99_us free_bytes feature_level
+	own_address url clock_ahead_ms heard_ms`)
+
+// varyingInTeams adds those of teamsScript.
+var varyingInTeams = slices.Concat(varying, strings.Fields(`id online last_reply_at token path file link position
+	paused_until expires_in_ms idle_ms since_ms`))
 
 // Scripts get the same answers from today's commands and today's servers, in every pairing with the released ones: the same exit
 // codes, and JSON objects with at least the same fields.
 func TestReleasedScripts(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Slow(t)
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
-		run := func(t *testing.T, commands, servers binaries) (answers []answer) {
-			if r.level >= chat.Rooms {
-				answers = roomsScript(newScript(t, commands, servers, "--login-policy", "multi", "--send-rate", "0"))
-			}
-			return append(answers, directScript(newScript(t, commands, servers))...)
+		t.Run("direct", func(t *testing.T) { compareScript(t, old, directScript, varying) })
+		settings := []string{"--login-policy", "multi", "--send-rate", "0"}
+		if r.Level >= chat.Rooms {
+			t.Run("rooms", func(t *testing.T) { compareScript(t, old, roomsScript, varying, settings...) })
 		}
-		want := run(t, old, old)
-		for name, pair := range map[string][2]binaries{
-			"released parley, today's servers": {old, today},
-			"today's parley, released servers": {today, old},
-			"today's parley, today's servers":  {today, today},
-		} {
-			t.Run(name, func(t *testing.T) {
-				answers := run(t, pair[0], pair[1])
-				for i, got := range answers[:min(len(answers), len(want))] {
-					// Only who proves a directory is told the number of accounts, and released commands cannot.
-					if pair[1] == today && (got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today) {
-						got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
-						continue
-					}
-					got.compare(t, want[i], varying)
-				}
-			})
+		if r.Level >= chat.Teams {
+			t.Run("teams", func(t *testing.T) { compareScript(t, old, teamsScript, varyingInTeams, settings...) })
 		}
 	})
+}
+
+func compareScript(t *testing.T, old binaries, run func(*script) []answer, varying []string, settings ...string) {
+	t.Parallel()
+	want := run(newScript(t, old, old, settings...))
+	for name, pair := range map[string][2]binaries{
+		"released parley, today's servers": {old, today},
+		"today's parley, released servers": {today, old},
+		"today's parley, today's servers":  {today, today},
+	} {
+		t.Run(name, func(t *testing.T) {
+			answers := run(newScript(t, pair[0], pair[1], settings...))
+			for i, got := range answers[:min(len(answers), len(want))] {
+				// Only who proves a directory is told the number of accounts, and the commands of 0.1 and 0.2 cannot.
+				if pair[1] == today && (got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today) {
+					got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
+					continue
+				}
+				got.compare(t, want[i], varying)
+			}
+		})
+	}
 }
 
 func (got answer) compare(t *testing.T, want answer, varying []string) {
@@ -77,24 +90,24 @@ type script struct {
 	commands      binaries
 	cluster       *servers
 	dir, password string
-	firstUID      float64
-	rooms         map[float64]float64 // by id: the order in which they appeared
+	uids, rooms   map[float64]float64 // by id: the order in which they appeared
 	answers       []answer
 }
 
 func newScript(t *testing.T, commands, server binaries, settings ...string) *script {
-	s := found(t, server, 1, "init", settings...)
-	s.start(0, server)
-	s.leader(server)
-	return &script{t: t, commands: commands, cluster: s, dir: t.TempDir(), password: passwordFile(t), rooms: map[float64]float64{}}
+	s := found(t, server, 1, "init", settings...).serve(server)
+	return &script{t: t, commands: commands, cluster: s, dir: t.TempDir(), password: passwordFile(t),
+		uids: map[float64]float64{}, rooms: map[float64]float64{}}
 }
 
 // passwordFile has a password, and a new one for parley passwd.
 func passwordFile(t *testing.T) string {
-	path := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(path, []byte("correct horse\nbattery staple\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	return newFile(t, "password", "correct horse\nbattery staple\n")
+}
+
+func newFile(t *testing.T, name, content string) (path string) {
+	path = filepath.Join(t.TempDir(), name)
+	check(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -109,7 +122,7 @@ func (s *script) do(lines ...string) {
 		cmd := s.who(name).command(append(strings.Fields(args), "--json")...)
 		cmd.Env = append(cmd.Env, "PARLEY_PASSWORD_FILE="+s.password)
 		if name == "parleyd" {
-			cmd = s.commands.parleyd(append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
+			cmd = s.commands.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
 		}
 		r := finish(s.t, cmd)
 		if name == "parleyd" && !strings.Contains(args, "--json") {
@@ -124,8 +137,14 @@ func (s *script) keep(command string, r result) {
 	objects := objectsOf(s.t, r.out)
 	for _, object := range objects {
 		if uid, ok := object["uid"].(float64); ok {
-			s.firstUID = cmp.Or(s.firstUID, uid)
-			object["uid after the first"] = uid - s.firstUID
+			s.uids[uid] = cmp.Or(s.uids[uid], float64(len(s.uids)+1))
+			object["order of the uid"] = s.uids[uid]
+		}
+		if id, ok := object["id"].(string); ok && object["invite"] != nil { // drawn at random
+			object["id"] = len(id)
+		}
+		if object["state"] == "online" { // until a lease ends
+			object["state"] = "offline"
 		}
 		if list, ok := object["settings"].([]any); ok { // new settings come last, as new fields do
 			byPlace := map[string]any{}
@@ -188,7 +207,7 @@ func roomsScript(s *script) []answer {
 		"ada user resume cleo", "ada user passwd cleo --password-file "+s.password, "ada user role bob admin",
 		"ada2 login ada --label phone", "ada2 room list",
 		"parleyd user delete cleo --yes", "ada list", "parleyd set registration invite", "dan signup dan")
-	s.keep("parleyd status", finish(s.t, s.commands.parleyd("status", "--json", "--server", s.cluster.addresses[0])))
+	s.keep("parleyd status", finish(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.addresses[0])))
 	return s.answers
 }
 

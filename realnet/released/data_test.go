@@ -1,30 +1,30 @@
 package released
 
 import (
+	"compress/gzip"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
-	"parley/realnet/diary"
 	"parley/realnet/realnettest"
 )
 
 // unpack gives a directory with all that a release stored: three servers that were killed while people talked, the directories
-// of five people, a backup and a history.
+// of those people, a backup and a history.
 func (r release) unpack(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzof", filepath.Join("testdata", r.commit, "data.tar.gz"), "-C", dir).CombinedOutput(); err != nil {
-		t.Fatalf("tar: %v\n%s", err, out)
-	}
+	archive, err := gzip.NewReader(strings.NewReader(textOf(t, "testdata", r.Commit, "data.tar.gz")))
+	check(t, err)
+	proctest.Untar(t, archive, dir)
 	return dir
 }
 
@@ -32,6 +32,9 @@ func (r release) unpack(t *testing.T) string {
 // machine runs them.
 func (r release) storedServers(t *testing.T, dir string) *servers {
 	t.Helper()
+	for _, name := range []string{"parley", "parleyd"} { // so that the other test does not wait for a build
+		today.command(t, name)
+	}
 	address := func(n int) string { return fmt.Sprint("127.0.0.1:", r.port+n) }
 	realnettest.Until(t, "another test that uses "+address(0), func() bool {
 		lock, err := net.Listen("tcp", address(0))
@@ -57,20 +60,22 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 // Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
 func TestReleasedServersAndPeople(t *testing.T) {
 	tier.Slow(t)
-	t.Parallel()
-	eachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promised(t, dataOpens)
+		for _, n := range r.servers { // in a copy, so that the servers meet their files as the kill left them
+			today.operate(t, "verify", "--data", filepath.Join(r.unpack(t), fmt.Sprint("n", n)))
+		}
 		s.startAll(today)
-		if v := s.level(today, 3); v.Health != "ok" || s.accounts() != 4 {
-			t.Errorf("the servers are %s with %d accounts, want ok with 4", v.Health, s.accounts())
+		if v := s.level(today, 3); v.Health != "ok" || s.accounts() != r.accounts {
+			t.Errorf("the servers are %s with %d accounts, want ok with %d", v.Health, s.accounts(), r.accounts)
 		}
 		who := func(home string) person {
 			return person{t: t, version: today, home: filepath.Join(dir, home), servers: s.addresses}
 		}
 		r.people(t, s, dir, who)
+		contains(t, who("judge").parley("check", filepath.Join(dir, "history.jsonl")), "PASS  412 operations, 0 unknown")
 
 		// The cluster can lose one, which finds its place again.
 		ada, bob := who("home-ada"), who("home-bob")
@@ -189,7 +194,7 @@ func (p person) search(words string) (out string) {
 	return out
 }
 
-func textOf(t *testing.T, path ...string) string {
+func textOf(t testing.TB, path ...string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(path...))
 	if err != nil {
@@ -200,9 +205,8 @@ func textOf(t *testing.T, path ...string) string {
 
 // A backup of a release verifies, and a new cluster begins with all that is in it.
 func TestReleasedBackup(t *testing.T) {
-	t.Parallel()
-	eachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
+	tier.Slow(t)
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, dataOpens)
 		whole := func(what, out string) {
 			t.Helper()
@@ -219,39 +223,12 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		s := found(t, today, 3, "backup restore "+backup)
 		s.startAll(today)
-		if s.level(today, 3); s.accounts() != 4 { // the fifth of 0.1 is deleted, and its row stays
-			t.Errorf("the new cluster has %d accounts, want 4", s.accounts())
+		if s.level(today, 3); s.accounts() != r.accounts {
+			t.Errorf("the new cluster has %d accounts, want %d", s.accounts(), r.accounts)
 		}
 		for i := range s.dirs {
 			s.end(i, syscall.SIGTERM)
 		}
 		whole("the new cluster's backup", today.operate(t, "backup", "create", backup+".again", "--data", s.dirs[0]))
 	})
-}
-
-// A history that was recorded with a release gets the same verdict.
-func TestReleasedHistory(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		r.promised(t, dataOpens)
-		dir := r.unpack(t)
-		judge := person{t: t, version: today, home: dir}
-		if got := judge.parley("check", filepath.Join(dir, "history.jsonl")); !strings.HasPrefix(got, "PASS  412 operations, 0 unknown") {
-			t.Errorf("want a pass with 412 operations, got\n%s", got)
-		}
-	})
-}
-
-// The input log of a server of 0.2 replays to its end, and every output is what it was. That of 0.1 is in package diary.
-func TestReleasedInputLog(t *testing.T) {
-	release02.promised(t, dataOpens)
-	p, err := diary.Play(strings.NewReader(textOf(t, release02.unpack(t), "diary", "n1-1.diary")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for err == nil {
-		_, err = p.Next()
-	}
-	if err != io.EOF || p.Steps != 3363 || p.Machine.Status().Accounts != 4 {
-		t.Errorf("%v after %d inputs: want the end after 3363, with 4 accounts", err, p.Steps)
-	}
 }

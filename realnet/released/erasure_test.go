@@ -8,6 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -23,7 +24,6 @@ type erasing struct {
 func startErasing(t *testing.T, r release, maxQueue int) *erasing {
 	old := r.commands(t)
 	r.promised(t, programsWork)
-	t.Parallel()
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, maxQueue
 	e := &erasing{Cluster: realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings}), t: t}
@@ -91,18 +91,10 @@ func (e *erasing) shows(command string, texts ...string) string {
 	return out
 }
 
-func (e *erasing) says(out string, words ...string) {
-	e.t.Helper()
-	for _, want := range words {
-		if !strings.Contains(out, want) {
-			e.t.Errorf("want %q in\n%s", want, out)
-		}
-	}
-}
-
 // A released device goes on when waiting messages expire, and reads conversations that begin above number 1.
 func TestReleasedDeviceAfterExpiry(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Slow(t)
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		e := startErasing(t, r, 100)
 		e.say("ada", "old 1", "old 2")
 		e.say("#general", "old 3")
@@ -111,14 +103,14 @@ func TestReleasedDeviceAfterExpiry(t *testing.T) {
 		e.shows("history bob")
 		e.say("ada", "a", "b")
 		e.say("#general", "c")
-		e.says(e.shows("read", "a", "b", "c"), "erased")
+		contains(t, e.shows("read", "a", "b", "c"), "erased")
 		e.shows("read")
 		e.shows("history bob --limit 0", "a", "b")
 		e.shows("history bob --before 4", "a")
 		e.shows("history bob --before 2")
 		e.shows("read bob --since 1", "a", "b")
 		e.ada.parley("send", "bob", "it goes on")
-		if r.level >= chat.Rooms {
+		if r.Level >= chat.Rooms {
 			e.shows("history #general --limit 0", "c")
 			e.shows("search old")
 			e.ada.parley("mark", "read", "bob")
@@ -129,10 +121,10 @@ func TestReleasedDeviceAfterExpiry(t *testing.T) {
 
 // A released device fetches by number what a catch-up names. It goes on, and repeats nothing, whether all of that is erased or a part.
 func TestReleasedDeviceCatchesUpAfterExpiry(t *testing.T) {
+	tier.Nightly(t, "promises")
 	for name, more := range map[string]bool{"all": false, "a part": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			eachRelease(t, func(t *testing.T, r release) {
+			eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 				e := startErasing(t, r, 8)
 				for code := ""; code == ""; { // with a full queue, her own messages and the room's wait for catch-ups
 					r, err := e.bob.Command(t.Context(), chat.Send{To: "ada", Body: "{old}"})
@@ -163,7 +155,8 @@ func TestReleasedDeviceCatchesUpAfterExpiry(t *testing.T) {
 
 // It also fetches the messages that a deleted account has not received.
 func TestReleasedDeviceHearsOfErasedUndeliverables(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		e := startErasing(t, r, 100)
 		cy := e.signUp("cy")
 		e.ada.parley("send", "cy", "never read")
@@ -178,7 +171,8 @@ func TestReleasedDeviceHearsOfErasedUndeliverables(t *testing.T) {
 
 // A released device shows nothing of a removed message, a deleted room or an erased author, and goes on.
 func TestReleasedDeviceAfterModeration(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Slow(t)
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		e := startErasing(t, r, 100)
 		e.operate(chat.SetRole{Name: "bob", Admin: true})
 		ops, eve := chat.Where{Name: "#ops"}, e.signUp("eve")
@@ -191,8 +185,10 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 		rude := eve.Say(t, "#general", "{removed}").Result.Seq
 		eve.Say(t, "ada", "{erased}")
 		e.do(e.bob, chat.RemoveMessage{In: chat.Where{Name: chat.General}, Seq: rude})
-		if e.do(e.bob, chat.DeleteRoom{Room: room, Name: "#ops"}); r.level >= chat.Rooms {
-			e.says(e.shows("history #general"), "taken back")
+		if e.do(e.bob, chat.DeleteRoom{Room: room, Name: "#ops"}); r.Level >= chat.Teams {
+			contains(t, e.shows("history #general"), "removed by bob")
+		} else if r.Level >= chat.Rooms {
+			contains(t, e.shows("history #general"), "taken back")
 		}
 		e.do(eve, chat.DeleteAccount{Erase: true})
 		e.say("ada", "a")
@@ -202,7 +198,7 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 		e.do(e.bob, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 		e.do(e.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"})
 		e.say("#ops", "b")
-		if e.shows("read", "b"); r.level >= chat.Rooms {
+		if e.shows("read", "b"); r.Level >= chat.Rooms {
 			e.shows("history #ops", "b")
 			e.ada.parley("send", "#ops", "it goes on")
 			e.ada.parley("unread")
@@ -212,9 +208,9 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 
 // Everybody in a release's data reads the same before level Teams is in force and after its sweep and purge, with the released client.
 func TestUpgradeErasesNothingReadable(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
-		t.Parallel()
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promised(t, dataOpens)
@@ -223,7 +219,7 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 		}
 		s.level(today, 3)
 		conversations := []string{"ada", "bob", "cleo", "dan"}
-		if r.level >= chat.Rooms {
+		if r.Level >= chat.Rooms {
 			conversations = append(conversations, "#general", "#ops", "#secret", "#old:25")
 		}
 		readAll := func() (all string) {

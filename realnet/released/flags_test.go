@@ -3,25 +3,21 @@ package released
 import (
 	"fmt"
 	"maps"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"parley/core/chat"
 	"parley/internal/tier"
 )
 
 // Every command and flag that the help of a release shows is still there, and each flag has its short form and its default.
 func TestReleasedCommandsAndFlags(t *testing.T) {
 	tier.Slow(t)
-	eachRelease(t, func(t *testing.T, r release) {
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
-		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", string(today), "../../cmd/parleysim", "../../cmd/parleybench").CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
 		commands, flags := 0, 0
 		var compare func(name string, path ...string)
 		compare = func(name string, path ...string) {
@@ -29,7 +25,7 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 				t.Fatalf("%s %s is no command: is the help read rightly?", name, strings.Join(path, " "))
 			}
 			helpOf := func(b binaries) help {
-				r := finish(t, exec.Command(filepath.Join(string(b), name), append(slices.Clip(path), "--help")...))
+				r := finish(t, b.command(t, name, append(slices.Clip(path), "--help")...))
 				return parseHelp(r.out + r.errors)
 			}
 			was, is := helpOf(old), helpOf(today)
@@ -67,7 +63,7 @@ type option struct {
 
 var (
 	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]+) `)
-	topicLine   = regexp.MustCompile(`(?m)^(?:  parley|parleybench) ([a-z][a-z-]+) `)
+	topicLine   = regexp.MustCompile(`(?m)^(?:  parleyd?|parleybench) ([a-z][a-z-]+) `)
 	// A flag as cobra prints it, or as package flag does, with its description on the next line.
 	flagLine     = regexp.MustCompile(`(?m)^ +(?:(-[a-z]), )?(--?[a-z][a-z0-9-]*)( \S)?.*(?:\n +\t.*)?`)
 	defaultValue = regexp.MustCompile(`\(default (".*"|\S+)\)$`)

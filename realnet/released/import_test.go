@@ -11,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -18,8 +19,10 @@ import (
 // A server of 0.2, and today's before the upgrade, refuse webhooks and imports in plain words. After it, a device of 0.2 shows what a
 // webhook posts, and reads imported conversations with their authors and dates. The data pass verify --deep, during the import and after it.
 func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
-	old, ctx := release02.commands(t), t.Context()
-	release02.promised(t, programsWork)
+	tier.Slow(t)
+	t.Parallel()
+	old, ctx := named("0.2").commands(t), t.Context()
+	named("0.2").promised(t, programsWork)
 	s, page := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0"), realnettest.FreeAddresses(t, 1)[0]
 	s.startAll(old)
 	s.leader(old)

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // A released cluster is upgraded while somebody writes with the released client. n3 dies before its turn, and is replaced.
 func TestReplaceAfterUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, dataOpens, programsWork)
 		s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
@@ -26,7 +28,7 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 		adas := talk(ada, "bob", filepath.Join(dir, "history"))
 		parleyd := func(want string, args ...string) string {
 			t.Helper()
-			r := finish(t, today.parleyd(args...))
+			r := finish(t, today.command(s.t, "parleyd", args...))
 			if !strings.Contains(r.out+r.errors, want) {
 				t.Fatalf("parleyd %q: exit code %d, want %q in\n%s", args, r.code, want, r.out+r.errors)
 			}
@@ -39,7 +41,7 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 			realnettest.Until(t, "the new version", func() bool { return strings.Count(s.log(i), "server started") == 2 })
 			adas.more(20)
 		}
-		if r.level < chat.Members {
+		if r.Level < chat.Members {
 			parleyd("n3 runs an older version", "invite", "server", "--data", s.dirs[0])
 		}
 		s.end(2, syscall.SIGKILL)

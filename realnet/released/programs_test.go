@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -24,39 +26,43 @@ var programsOf01 = []program{
 	{"backup", "$DATA/backup.parley $NEW/n1", "account 5\nmessage 49\nreleased 1 again 2\n"},
 }
 
-// Those of 0.2 print more, which is in the file output.txt beside each.
+// Those of later releases print more, which is in the file output.txt beside each.
 var programsOf02 = []program{
 	{name: "rooms", args: "$SERVER"},
 	{name: "failures", args: "$SERVER $NEW"},
 	{name: "commands"},
 }
 
+var programsOf03 = []program{{name: "team", args: "$SERVER $NEW/echo"}}
+
 // Programs that were written against the packages of a release compile, and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
 	tier.Slow(t)
-	t.Parallel()
-	eachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
-		dir := t.TempDir()
-		out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+string(filepath.Separator), "./testdata/"+r.commit+"/programs/...").CombinedOutput()
-		if err != nil {
-			t.Fatalf("they do not compile any more: %v\n%s", err, out)
-		}
-		r.runPrograms(t, dir, dir)
-		if *releasedDir != "" {
-			then := filepath.Join(string(r.commands(t)), "programs")
-			t.Run("built from the release", func(t *testing.T) { r.runPrograms(t, then, then) })
-			t.Run("built from the release, with today's server", func(t *testing.T) { r.runPrograms(t, then, dir) })
-			t.Run("built today, with the release's server", func(t *testing.T) { r.runPrograms(t, dir, then) })
-		}
+		t.Run("built today", func(t *testing.T) { r.runPrograms(t, r.builtToday, r.builtToday) })
+		t.Run("built from the release", func(t *testing.T) { r.runPrograms(t, r.builtThen, r.builtThen) })
+		t.Run("built from the release, with today's server", func(t *testing.T) { r.runPrograms(t, r.builtThen, r.builtToday) })
+		t.Run("built today, with the release's server", func(t *testing.T) { r.runPrograms(t, r.builtToday, r.builtThen) })
 	})
 }
 
-// runPrograms takes the server from serverDir, and the others from dir.
-func (r release) runPrograms(t *testing.T, dir, serverDir string) {
+// builtThen returns the path of a program that was built against the release's packages.
+func (r release) builtThen(t *testing.T, name string) string {
+	return filepath.Join(r.Programs(t, os.DirFS(filepath.Join("testdata", r.Commit, "programs"))), name)
+}
+
+// builtToday returns the path of the same program, built against today's packages.
+func (r release) builtToday(t *testing.T, name string) string {
+	dir := filepath.Join(string(today), r.Commit)
+	check(t, os.MkdirAll(dir, 0o700))
+	return proctest.Build(t, dir, "realnet/released/testdata/"+r.Commit+"/programs/"+name)
+}
+
+// runPrograms takes the server from serverBuilt, and the others from built.
+func (r release) runPrograms(t *testing.T, built, serverBuilt func(*testing.T, string) string) {
 	values := map[string]string{"DATA": r.unpack(t), "SERVER": filepath.Join(t.TempDir(), "n1"), "ADDRESS": realnettest.FreeAddresses(t, 1)[0]}
-	server := exec.Command(filepath.Join(serverDir, "server"), values["SERVER"], values["ADDRESS"])
+	server := exec.Command(serverBuilt(t, "server"), values["SERVER"], values["ADDRESS"])
 	var said strings.Builder
 	server.Stderr = &said
 	in, err := server.StdinPipe()
@@ -79,9 +85,9 @@ func (r release) runPrograms(t *testing.T, dir, serverDir string) {
 			args[i] = os.Expand(args[i], func(name string) string { return values[name] })
 		}
 		if p.want == "" {
-			p.want = textOf(t, "testdata", r.commit, "programs", p.name, "output.txt")
+			p.want = textOf(t, "testdata", r.Commit, "programs", p.name, "output.txt")
 		}
-		if got := finish(t, exec.Command(filepath.Join(dir, p.name), args...)); got.code != 0 || got.out != p.want {
+		if got := finish(t, exec.Command(built(t, p.name), args...)); got.code != 0 || got.out != p.want {
 			t.Errorf("%s: exit code %d\n%s%swant\n%s", p.name, got.code, got.out, got.errors, p.want)
 		}
 	}

@@ -1,45 +1,56 @@
 package released
 
 import (
-	"flag"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 )
 
-// release is a version whose users have the two promises.
+// release is a released version, with what the tests know of its directory in testdata.
 type release struct {
-	name   string
-	commit string // also its directory in testdata
-	level  uint8  // the newest feature level that it knows
-	routes bool   // its servers speak HTTP
+	proctest.Release
 
 	port       int      // stored server nN listens on port+N. Tests hold port itself as a lock
 	servers    []int    // the stored servers
+	accounts   uint64   // that are not deleted
 	backupRows []string // as parleyd backup counts them
+	inputs     int      // in the input log
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
 	commandCount, flagCount int // in the help of its four programs
 	programs                []program
 }
 
-var (
-	release01 = release{name: "0.1", commit: "0423539", level: chat.FirstLevel,
-		port: 26100, servers: []int{1, 2, 3}, backupRows: []string{"account 5", "message 49"}, people: peopleOf01,
-		commandCount: 61, flagCount: 515, programs: programsOf01}
-	release02 = release{name: "0.2", commit: "1dd9770", level: chat.Rooms, routes: true,
-		port: 26110, servers: []int{1, 2, 4}, backupRows: []string{"account 4", "message 29", "room 4", "edit 2"}, people: peopleOf02,
-		commandCount: 107, flagCount: 1051, programs: programsOf02}
+// named returns one of the releases that package proctest lists.
+func named(name string) (r release) {
+	switch name {
+	case "0.1":
+		r = release{port: 26100, servers: []int{1, 2, 3}, accounts: 4, backupRows: []string{"account 5", "message 49"},
+			people: peopleOf01, commandCount: 61, flagCount: 515, programs: programsOf01}
+	case "0.2":
+		r = release{port: 26110, servers: []int{1, 2, 4}, accounts: 4, backupRows: []string{"account 4", "message 29", "room 4", "edit 2"},
+			inputs: 3363, people: peopleOf02, commandCount: 107, flagCount: 1051, programs: programsOf02}
+	case "0.3":
+		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7, backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
+			inputs: 12102, people: peopleOf03, commandCount: 195, flagCount: 1972, programs: programsOf03}
+	default:
+		panic("release " + name + " needs a case here")
+	}
+	r.Release = proctest.Named(name)
+	return r
+}
 
-	releases = []release{release01, release02}
-)
-
-func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range releases {
-		t.Run(r.name, func(t *testing.T) { test(t, r) })
+// eachRelease makes t parallel, and runs a parallel subtest for each release that knows a feature level.
+func eachRelease(t *testing.T, level uint8, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, r := range proctest.Releases(level) {
+		t.Run(r.Name, func(t *testing.T) {
+			t.Parallel()
+			test(t, named(r.Name))
+		})
 	}
 }
 
@@ -54,21 +65,14 @@ func (r release) promised(t *testing.T, promises ...string) {
 	t.Cleanup(func() {
 		for _, promise := range promises {
 			if t.Failed() {
-				t.Logf("BROKEN PROMISE of %s (%s): %s", r.name, r.commit, promise)
+				t.Logf("BROKEN PROMISE of %s (%s): %s", r.Name, r.Commit, promise)
 			}
 		}
 	})
 }
 
-var releasedDir = flag.String("released", "", "`directory` with one for each released commit, into which .ci/promises builds its commands and programs")
-
 // commands are those that were built from the release.
-func (r release) commands(t *testing.T) binaries {
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
-	return binaries(filepath.Join(*releasedDir, r.commit))
-}
+func (r release) commands(t *testing.T) binaries { return binaries(r.Commands(t)) }
 
 // No release in testdata is left out of the tests.
 func TestEachReleaseIsListed(t *testing.T) {
@@ -77,8 +81,8 @@ func TestEachReleaseIsListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range dirs {
-		if !slices.ContainsFunc(releases, func(r release) bool { return r.commit == dir.Name() }) {
-			t.Errorf("testdata/%s is not among the releases: add it there and to .ci/released", dir.Name())
+		if !slices.ContainsFunc(proctest.Releases(chat.FirstLevel), func(r proctest.Release) bool { return r.Commit == dir.Name() }) {
+			t.Errorf("testdata/%s is not among the releases: add it to internal/proctest/releases.txt", dir.Name())
 		}
 	}
 }

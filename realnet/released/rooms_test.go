@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -16,8 +17,10 @@ import (
 // Today's client says in plain words that a server of 0.1 has no rooms, and goes on. After the upgrade a device of 0.1
 // shows all events of a room, is told to upgrade, and still gets its direct messages.
 func TestRoomsAndReleasedPrograms(t *testing.T) {
-	old := release01.commands(t)
-	release01.promised(t, programsWork)
+	tier.Slow(t)
+	t.Parallel()
+	old := named("0.1").commands(t)
+	named("0.1").promised(t, programsWork)
 	s := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0")
 	s.startAll(old)
 	s.leader(old)

@@ -13,21 +13,21 @@ import (
 
 	"github.com/coder/websocket"
 
+	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // Today's server answers each HTTP route of a release as that did: with the same status and content type, and with JSON that has
 // at least the same fields. So does the WebSocket. Each metric keeps its name, its type and its labels.
 func TestReleasedRoutes(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if !r.routes {
-			t.Skip("it has no routes")
-		}
+	tier.Slow(t)
+	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
-		want, got := visitRoutes(t, old), visitRoutes(t, today)
+		want, got := r.visitRoutes(t, old), r.visitRoutes(t, today)
 		for i := range want.answers {
-			got.answers[i].compare(t, want.answers[i], slices.Concat(varying, strings.Fields("why cluster origin date time level author account edited said lastIndex")))
+			got.answers[i].compare(t, want.answers[i], varyingInRoutes)
 		}
 		for _, metric := range slices.Sorted(maps.Keys(want.metrics)) {
 			if !got.metrics[metric] {
@@ -40,6 +40,9 @@ func TestReleasedRoutes(t *testing.T) {
 	})
 }
 
+var varyingInRoutes = slices.Concat(varying, strings.Fields(`why cluster origin date time level author account edited said lastIndex
+	levelInForce servers check changed lastReplyDate`))
+
 // visitor makes the requests of a page and of a monitoring system, and keeps the answers.
 type visitor struct {
 	t       *testing.T
@@ -50,7 +53,7 @@ type visitor struct {
 
 var labelValue = regexp.MustCompile(`="(?:[^"\\]|\\.)*"`)
 
-func visitRoutes(t *testing.T, version binaries) *visitor {
+func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 	s, addresses := found(t, version, 1, "init"), realnettest.FreeAddresses(t, 2)
 	s.start(0, version, "--web", addresses[0], "--metrics", addresses[1])
 	s.leader(version)
@@ -74,7 +77,19 @@ func visitRoutes(t *testing.T, version binaries) *visitor {
 	v.request(403, "GET", page+"/api/cluster", "")
 	version.operate(t, "user", "role", "ada", "admin", "--data", s.dirs[0])
 	v.request(200, "GET", page+"/api/cluster", "")
-	v.socket(fmt.Sprint(page, "/api/socket?device=", session["device"]))
+	socket := fmt.Sprint(page, "/api/socket?device=", session["device"])
+	steps := roomsFrames
+	if r.Level >= chat.Teams {
+		bob := s.person(version, "bob")
+		bob.parley("signup", "bob", "--password-file", passwordFile(t))
+		bob.parley("room", "create", "ops")
+		hook := objectsOf(t, bob.parley("hook", "create", "ops", "alerts", "--json"))[0]["url"].(string)
+		v.teamsRoutes(page, hook, session["device"].(string), textOf(t, r.unpack(t), "sent", "graph.png"))
+		steps = slices.Concat(steps, teamsFrames)
+	} else {
+		steps = slices.Concat(steps, []step{{`{"calls":[{"id":8,"dseq":5,"through":4,"logout":{}}]}`, "replies closings"}})
+	}
+	v.socket(socket, steps)
 	v.request(200, "DELETE", page+"/api/session", "")
 	v.request(200, "GET", page+"/api/session", "")
 
@@ -89,6 +104,36 @@ func visitRoutes(t *testing.T, version binaries) *visitor {
 		}
 	}
 	return v
+}
+
+// teamsRoutes visits what came with 0.3: the files of an installed page, failover, search, files and webhooks.
+func (v *visitor) teamsRoutes(page, hook, device, picture string) {
+	for _, path := range strings.Fields(`/reset /readyz /worker.js /manifest.json /emoji.json
+		/icons/192.png /icons/512.png /icons/apple.png /icons/badge.png /icons/maskable.png`) {
+		v.request(200, "GET", page+path, "")
+	}
+	v.request(204, "OPTIONS", page+"/api/session", "")
+	v.request(200, "POST", page+"/api/tickets?device="+device, "")
+	v.request(403, "POST", page+"/api/cookie", `{"tickets":[]}`)
+	v.request(200, "POST", page+"/api/filters", `{"words":"plan from:@bob in:#ops after:2020-01-01"}`)
+	v.request(200, "POST", page+"/api/matches", `{"words":"plan","texts":["the plan"]}`)
+
+	v.request(204, "POST", page+"/api/files/check?key=1&size=1", "")
+	v.request(413, "POST", page+"/api/files/check?key=1&size=100000000000", "")
+	file := fmt.Sprint(page, "/api/files/", objectsOf(v.t, v.request(200, "POST", page+"/api/files?key=1&name=graph.png", picture))[0]["key"])
+	if uploaded := v.answers[len(v.answers)-1].objects[1]; uploaded["id"] != nil { // a position in the log
+		uploaded["id"] = fmt.Sprintf("%T", uploaded["id"])
+	}
+	if v.request(200, "GET", file, "") != picture {
+		v.t.Error("the download has other bytes than the upload")
+	}
+	v.request(200, "GET", file+"/preview", "")
+	v.request(404, "GET", page+"/api/files/1-"+strings.Repeat("0", 64), "")
+
+	contains(v.t, v.request(200, "POST", hook, `{"text":"disk full"}`), "ok")
+	contains(v.t, v.request(400, "POST", hook, `{}`), "no_text")
+	contains(v.t, v.request(404, "POST", page+"/hooks/"+strings.Repeat("a", 32), `{"text":"disk full"}`), "no_service")
+	v.request(405, "GET", hook, "")
 }
 
 // request demands a status, takes over the cookie, and returns the body.
@@ -120,8 +165,35 @@ func (v *visitor) request(status int, method, url, body string) string {
 	return string(text)
 }
 
-// socket sends the frames of a page, each when the one before has its answers. Bodies are in base64.
-func (v *visitor) socket(url string) {
+// step is a frame of a page, with the parts of the answer that it waits for. Bodies are in base64.
+type step struct{ frame, awaited string }
+
+var roomsFrames = []step{
+	{`{"calls":[{"id":1,"whoami":{}}]}`, "hello replies"},
+	{`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true}]}`, "attached"},
+	{`{"calls":[{"id":2,"dseq":2,"through":1,"send":{"to":"#general","body":"ZnJpc3Q="}}]}`, "replies pushes"},
+	{`{"calls":[{"id":3,"dseq":3,"through":2,"edit":{"in":{"name":"#general"},"seq":1,"body":"Zmlyc3Q="}}]}`, "replies pushes"},
+	{`{"calls":[{"id":4,"dseq":4,"through":3,"send":{"to":"nobody","body":"ZnJpc3Q="}}]}`, "replies"},
+	{`{"calls":[{"id":5,"history":{"with":"#general","limit":10}}]}`, "replies"},
+	{`{"calls":[{"id":6,"listConversations":{"limit":10}}]}`, "replies"},
+	{`{"calls":[{"id":7,"signup":{"name":"bob"}}]}`, "replies"},
+}
+
+// teamsFrames follow roomsFrames.
+var teamsFrames = []step{
+	{`{"calls":[{"id":8,"dseq":5,"through":4,"send":{"to":"#general","body":"c2Vlbg==","replyTo":1,"placement":1}}]}`, "replies pushes"},
+	{`{"calls":[{"id":9,"dseq":6,"through":5,"react":{"in":{"name":"#general"},"seq":1,"emoji":"🎉"}}]}`, "replies"},
+	{`{"calls":[{"id":10,"history":{"with":"#general","root":1,"limit":10}}]}`, "replies"},
+	{`{"calls":[{"id":11,"dseq":7,"through":6,"setNotifyLevel":{"in":{"name":"#general"},"level":1}}]}`, "replies"},
+	{`{"calls":[{"id":12,"showNotify":{}}]}`, "replies"},
+	{`{"calls":[{"id":13,"dseq":8,"through":7,"subscribe":{"endpoint":"none"}}]}`, "replies"},
+	{`{"calls":[{"id":14,"dseq":9,"through":8,"unsubscribe":{}}]}`, "replies"},
+	{`{"calls":[{"id":15,"tryNotify":{}}]}`, "replies"},
+	{`{"calls":[{"id":16,"dseq":10,"through":9,"logout":{}}]}`, "replies closings"},
+}
+
+// socket sends each frame when the one before has its answers.
+func (v *visitor) socket(url string, steps []step) {
 	ctx, cancel := context.WithTimeout(v.t.Context(), realnettest.Patience)
 	defer cancel()
 	ws, _, err := websocket.Dial(ctx, url, &websocket.DialOptions{HTTPHeader: v.header})
@@ -129,17 +201,7 @@ func (v *visitor) socket(url string) {
 		v.t.Fatal(err)
 	}
 	defer ws.CloseNow()
-	for _, step := range []struct{ frame, awaited string }{
-		{`{"calls":[{"id":1,"whoami":{}}]}`, "hello replies"},
-		{`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true}]}`, "attached"},
-		{`{"calls":[{"id":2,"dseq":2,"through":1,"send":{"to":"#general","body":"ZnJpc3Q="}}]}`, "replies pushes"},
-		{`{"calls":[{"id":3,"dseq":3,"through":2,"edit":{"in":{"name":"#general"},"seq":1,"body":"Zmlyc3Q="}}]}`, "replies pushes"},
-		{`{"calls":[{"id":4,"dseq":4,"through":3,"send":{"to":"nobody","body":"ZnJpc3Q="}}]}`, "replies"},
-		{`{"calls":[{"id":5,"history":{"with":"#general","limit":10}}]}`, "replies"},
-		{`{"calls":[{"id":6,"listConversations":{"limit":10}}]}`, "replies"},
-		{`{"calls":[{"id":7,"signup":{"name":"bob"}}]}`, "replies"},
-		{`{"calls":[{"id":8,"dseq":5,"through":4,"logout":{}}]}`, "replies closings"},
-	} {
+	for _, step := range steps {
 		if err := ws.Write(ctx, websocket.MessageText, []byte(step.frame)); err != nil {
 			v.t.Fatal(err)
 		}

@@ -13,47 +13,56 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both versions
 // lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
 func TestRollingUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		old := r.commands(t)
-		r.promised(t, dataOpens, programsWork)
-		s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
-		s.startAll(old)
-		s.level(old, 3)
+	tier.Slow(t)
+	t.Parallel()
+	rollingUpgrade(t, named("0.1"))
+}
 
-		dir := t.TempDir()
-		h := &histories{dir: dir}
-		ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
-		bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
-		h.parley(ada, "signup", "ada")
-		h.parley(bob, "signup", "bob")
-		adas, bobs := talk(ada, "bob", h.next()), talk(bob, "ada", h.next())
-		s.upgrade(old, func() {
-			adas.more(20)
-			bobs.more(20)
-		})
+// The same for the releases that TestRollingUpgradeWithRooms tries in the slow tier.
+func TestRollingUpgradeOfLaterReleases(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Rooms, rollingUpgrade)
+}
 
-		fromAda, fromBob := adas.stop(), bobs.stop()
-		s.level(today, 3)
-		received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
-		received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
-		h.judge(bob)
-		t.Logf("%d and %d messages", fromAda, fromBob)
+func rollingUpgrade(t *testing.T, r release) {
+	old := r.commands(t)
+	r.promised(t, dataOpens, programsWork)
+	s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
+	s.startAll(old)
+	s.level(old, 3)
+
+	dir := t.TempDir()
+	h := &histories{dir: dir}
+	ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
+	bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
+	h.parley(ada, "signup", "ada")
+	h.parley(bob, "signup", "bob")
+	adas, bobs := talk(ada, "bob", h.next()), talk(bob, "ada", h.next())
+	s.upgrade(old, func() {
+		adas.more(20)
+		bobs.more(20)
 	})
+
+	fromAda, fromBob := adas.stop(), bobs.stop()
+	s.level(today, 3)
+	received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
+	received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
+	h.judge(bob)
+	t.Logf("%d and %d messages", fromAda, fromBob)
 }
 
 // The same with TLS, passwords and invites. Two people talk in a room, and two more use all that rooms offer, with each server
 // that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
 func TestRollingUpgradeWithRooms(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		if r.level < chat.Rooms {
-			t.Skip("it has no rooms")
-		}
+	tier.Slow(t)
+	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, dataOpens, programsWork)
 		s := found(t, old, 3, "init", "--registration", "invite", "--send-rate", "0", "--max-queue", "1000000")
@@ -77,7 +86,7 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 		s.upgrade(old, func() {
 			rounds++
 			cleo, dan = dan, cleo
-			useRooms(t, h, fmt.Sprint("#room", rounds), cleo, dan)
+			r.useRooms(t, h, fmt.Sprint("#room", rounds), cleo, dan)
 			adas.more(20)
 			bobs.more(20)
 		})
@@ -94,7 +103,7 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 }
 
 // useRooms has two people make a private room, and reply, edit, take back, mark, search and block.
-func useRooms(t *testing.T, h *histories, room string, owner, guest person) {
+func (r release) useRooms(t *testing.T, h *histories, room string, owner, guest person) {
 	t.Helper()
 	ownerName, guestName, word := filepath.Base(owner.home), filepath.Base(guest.home), "in"+room[1:]
 	h.parley(owner, "room", "create", room, "--private")
@@ -112,6 +121,9 @@ func useRooms(t *testing.T, h *histories, room string, owner, guest person) {
 			{"seq":3,"body":"","unsent":true} {"seq":4,"body":"a reply","reply":2,"quote":{"from":%[1]q}}`, ownerName, word, guestName))
 	}
 	sameObjects(t, guest.search(word), fmt.Sprintf(`{"conv":%q,"seq":2} {"hits":1}`, room))
+	if r.Level >= chat.Teams {
+		useTeams(t, h, room, owner, guest)
+	}
 }
 
 // histories are the files in which the commands of a test record what they saw.
@@ -172,7 +184,7 @@ func (s *servers) lead(version binaries, versions []binaries) {
 		case versions[leader] == version:
 			return true
 		case lowest == "n3":
-			if r := finish(s.t, today.parleyd("lead", lowest, "--data", s.dirs[leader])); r.code != 0 {
+			if r := finish(s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.dirs[leader])); r.code != 0 {
 				s.t.Log(r.errors) // a server of 0.1 takes over, but cannot confirm it
 			}
 		default:
@@ -274,7 +286,8 @@ func received(t *testing.T, text, from string, n int64) {
 
 // A server that was away for longer than the others keep their log gets a snapshot from a server of the other version.
 func TestSnapshotBetweenVersions(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, dataOpens)
 		for name, c := range map[string]struct{ sender, receiver binaries }{
@@ -286,7 +299,7 @@ func TestSnapshotBetweenVersions(t *testing.T) {
 				s.start(0, c.sender)
 				s.start(1, c.sender)
 				s.leader(today)
-				if r.level >= chat.Rooms { // the snapshot has their tables, too
+				if r.Level >= chat.Rooms { // the snapshot has their tables, too
 					s.start(2, old) // rooms need a word from every founder
 					s.level(today, 3)
 					dir := t.TempDir()
@@ -296,7 +309,7 @@ func TestSnapshotBetweenVersions(t *testing.T) {
 					ada.parley("room", "create", "first")
 					s.end(2, syscall.SIGTERM)
 					bob.parley("signup", "bob")
-					useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
+					r.useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
 				}
 				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.addresses[:2], ","),
 					"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")

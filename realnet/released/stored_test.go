@@ -1,0 +1,96 @@
+package released
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/linearizability"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/diary"
+)
+
+// The tests of this file open what the releases stored in this process, and so need no program.
+
+// Each server's store opens, and today's rules make the same rows of its log as the release did.
+func TestReleasedStores(t *testing.T) {
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.promised(t, dataOpens)
+		dir, replayed := r.unpack(t), 0
+		b := readBackup(t, dir)
+		for _, n := range r.servers {
+			check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir, fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {
+				digest, err := w.Retrace(t.Context(), realnet.Origin{Scratch: dir})
+				if errors.As(err, new(*realnet.NoLog)) { // the log was compacted
+					digest, err = w.Retrace(t.Context(), realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
+				}
+				if errors.As(err, new(*realnet.NoLog)) { // also after the backup
+					return nil
+				}
+				if replayed++; err == nil && digest != w.Found.Digest {
+					t.Errorf("the log of n%d gives the digest %v, and its rows have %v", n, digest, w.Found.Digest)
+				}
+				return err
+			}))
+		}
+		if replayed == 0 {
+			t.Error("no log was replayed")
+		}
+	})
+}
+
+func readBackup(t *testing.T, dir string) *backup.Backup {
+	file := strings.NewReader(textOf(t, dir, "backup.parley"))
+	b, err := backup.Read(file, file.Size())
+	check(t, err)
+	return b
+}
+
+// A backup verifies, and has all its rows.
+func TestReleasedBackupOpens(t *testing.T) {
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.promised(t, dataOpens)
+		b := readBackup(t, r.unpack(t))
+		check(t, b.Verify(t.TempDir()))
+		var rows []string
+		for i, n := range b.Rows {
+			rows = append(rows, fmt.Sprint(replica.Catalogue()[i].Name, " ", n))
+		}
+		if lost := without(r.backupRows, rows); len(lost) > 0 {
+			t.Errorf("the backup has %q, want %q", rows, lost)
+		}
+	})
+}
+
+// A history that was recorded with a release gets the same verdict.
+func TestReleasedHistory(t *testing.T) {
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.promised(t, dataOpens)
+		h, err := linearizability.Read(strings.NewReader(textOf(t, r.unpack(t), "history.jsonl")))
+		check(t, err)
+		if verdict := linearizability.Check(h, linearizability.Options{}).Verdict; verdict != linearizability.Pass {
+			t.Errorf("the verdict is %v, want a pass", verdict)
+		}
+	})
+}
+
+// The input log of a server replays to its end, and every output is what it was. That of 0.1 is in package diary.
+func TestReleasedInputLog(t *testing.T) {
+	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
+		r.promised(t, dataOpens)
+		p, err := diary.Play(strings.NewReader(textOf(t, r.unpack(t), "diary", "n1-1.diary")))
+		check(t, err)
+		for err == nil {
+			_, err = p.Next()
+		}
+		if accounts := p.Machine.Status().Accounts; err != io.EOF || int(p.Steps) != r.inputs || uint64(accounts) != r.accounts {
+			t.Errorf("%v after %d inputs, with %d accounts: want the end after %d, with %d", err, p.Steps, accounts, r.inputs, r.accounts)
+		}
+	})
+}

@@ -1,0 +1,178 @@
+package released
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// peopleOf03 looks at the conversations, files, profiles, tokens and settings of 0.3.
+func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) person) {
+	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
+	password := filepath.Join(dir, "pw")
+	ada.settles("unsettled") // first, because any command of hers would do it
+	for _, line := range linesOf(t, dir, "expected", "commands") {
+		words := strings.Fields(line)
+		who("home-"+words[1]).printsExpected(t, dir, words[0], words[2:]...)
+	}
+	sameObjects(t, today.operate(t, "status", "--json", "--data", s.dirs[0]),
+		`{"members":[{"id":"n1","role":"voter"},{"id":"n2","role":"voter"},{"id":"n4","role":"voter"}]}`)
+
+	// Bob gets all five files. n4 was down for the last, and fetches it.
+	if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops", "#legacy", "ada,cleo", "#secret"); n != 5 {
+		t.Errorf("bob has %d files, want 5", n)
+	}
+	realnettest.Until(t, "the last file on n4", func() bool {
+		found, _ := filepath.Glob(filepath.Join(s.dirs[2], "files", "*", "167-*"))
+		return len(found) > 0
+	})
+
+	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what she has sent under an id.
+	sameObjects(t, bob.parley("history", "ada", "--json"), `{"from":"ada","body":"unsettled"}`)
+	ada.parley("send", "bob,cleo", "--id", "plan", "--file", filepath.Join(dir, "sent", "plan.bin"))
+	bob.printsExpected(t, dir, "group", "history", "ada,cleo")
+	sameObjects(t, ada.parley("whoami", "--json")+who("home-ada2").parley("whoami", "--json"), strings.Repeat(`{"name":"ada","role":"admin"}`, 2))
+
+	// Cleo blocks dan, who is suspended. Gil is a guest, and eve is erased.
+	sameObjects(t, cleo.parley("block", "--json"), `{"name":"dan","state":"blocked"}`)
+	sameObjects(t, cleo.search("typo"), `{"conv":"#ops","edited":true} {"hits":1}`)
+	who("home-dan").ends(77, "whoami")
+	sameObjects(t, who("home-dan").ends(77, "login", "dan", "--password-file", password, "--json").out, `{"code":"E_SUSPENDED"}`)
+	sameObjects(t, who("home-gil").parley("whoami", "--json"), `{"name":"gil","role":"guest"}`)
+	sameObjects(t, who("home-gil").try("history", "#ops", "--json").out, `{"code":"E_NO_SUCH_ROOM"}`)
+	who("home-eve").ends(77, "whoami")
+	sameObjects(t, cleo.search("xylophone"), `{"hits":0}`)
+
+	tokensOf03(t, dir, who) // before the import, which replaces the invites of unclaimed accounts
+	sameObjects(t, today.operate(t, "import", "slack", filepath.Join(dir, "slack.zip"), "--match", filepath.Join(dir, "match.txt"), "--data", s.dirs[0], "--json"),
+		`{"imported":4,"already":4}`)
+	bob.printsExpected(t, dir, "legacy", "history", "#legacy")
+
+	settings := map[any]any{}
+	for _, setting := range objectsOf(t, today.operate(t, "set", "--json", "--data", s.dirs[0]))[0]["settings"].([]any) {
+		settings[setting.(map[string]any)["name"]] = setting.(map[string]any)["value"]
+	}
+	for name, want := range map[string]string{"registration": "invite", "login-policy": "multi", "min-password": "10", "backup-every": "1d",
+		"max-body": "20000", "max-file": "5MiB", "take-back": "always", "contact": "Ada, ada@example.com"} {
+		if settings[name] != want {
+			t.Errorf("the setting %s is %q, want %q", name, settings[name], want)
+		}
+	}
+}
+
+// tokensOf03 uses the webhooks, the bot's token, the invites and the reset link.
+func tokensOf03(t *testing.T, dir string, who func(home string) person) {
+	token := func(file string) string { return strings.TrimSpace(textOf(t, dir, file)) }
+	post := func(status int, file, key string) string {
+		v := visitor{t: t, header: http.Header{"Idempotency-Key": {key}}}
+		return v.request(status, "POST", token(file), `{"text":"the `+key+` post"}`)
+	}
+	post(200, "hook.txt", "first") // it has posted under this key before
+	post(200, "hook.txt", "second")
+	contains(t, post(404, "hook-revoked.txt", "third"), "no_service")
+	sameObjects(t, who("home-bob").parley("history", "#ops", "--limit", "0", "--json"), textOf(t, dir, "expected", "ops.json")+`{"body":"the second post"}`)
+	sameObjects(t, who("home-echo").parley("login", "echo", "--password-file", filepath.Join(dir, "bot.txt"), "--json"), `{"name":"echo"}`)
+
+	password := passwordFile(t)
+	use := func(home string, code int, args ...string) string {
+		return who(home).ends(code, append(args, "--password-file", password, "--json")...).out
+	}
+	sameObjects(t, use("home-fay", 0, "join", token("invite.txt"), "--name", "fay"), `{"name":"fay","state":"signed up"}`)
+	sameObjects(t, use("home-hal", 77, "join", token("invite.txt"), "--name", "hal"), `{"code":"E_NO_SUCH_INVITE"}`)
+	for name, file := range map[string]string{"ines": "invite-ines.txt", "gil": "reset-gil.txt"} {
+		use("reset-"+name, 0, "reset", token(file))
+		sameObjects(t, use("login-"+name, 0, "login", name), fmt.Sprintf(`{"name":%q}`, name))
+	}
+}
+
+// printsExpected demands all fields that the release printed for a command, except who is online and the wording of an action.
+func (p person) printsExpected(t *testing.T, dir, name string, args ...string) {
+	t.Helper()
+	got := answer{command: name, objects: objectsOf(t, p.parley(append(args, "--json")...))}
+	varying := []string{"online"}
+	if name == "actions" {
+		varying = []string{"text"}
+	}
+	got.compare(t, answer{objects: objectsOf(t, textOf(t, dir, "expected", name+".json"))}, varying)
+}
+
+// downloadsAll compares each file of the conversations with its namesake in the directory sent, and counts them.
+func (p person) downloadsAll(sent string, conversations ...string) (n int) {
+	p.t.Helper()
+	for _, in := range conversations {
+		for _, file := range objectsOf(p.t, p.parley("files", in, "--json")) {
+			name := file["name"].(string)
+			if n++; p.parley("download", in, fmt.Sprint(file["seq"]), name, "--output", "-") != textOf(p.t, sent, name) {
+				p.t.Errorf("%s in %s has other bytes than were sent", name, in)
+			}
+		}
+	}
+	return n
+}
+
+// The backups of 0.3 have their files, and its export imports into a new cluster.
+func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	r := named("0.3")
+	r.promised(t, dataOpens)
+	dir := r.unpack(t)
+	contains(t, today.operate(t, "backup", "verify", filepath.Join(dir, "scheduled", "parley-f0ceb936-n4-20261230T090911Z.backup")), "verified", "5 files")
+
+	bob := found(t, today, 1, "backup restore "+filepath.Join(dir, "backup.parley")).serve(today).person(today, "bob")
+	bob.parley("login", "bob", "--password-file", filepath.Join(dir, "pw"))
+	bob.printsExpected(t, dir, "ops", "history", "#ops", "--limit", "0")
+	if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops"); n != 2 {
+		t.Errorf("#ops has %d files, want the picture and the log", n)
+	}
+
+	s := found(t, today, 1, "init").serve(today)
+	sameObjects(t, today.operate(t, "import", "slack", filepath.Join(dir, "export.zip"), "--data", s.dirs[0], "--json"),
+		`{"read":43,"imported":43,"files":{"imported":4}}`)
+}
+
+// teamsScript has people, an administrator and an operator do what came with 0.3.
+func teamsScript(s *script) []answer {
+	file := newFile(s.t, "plan.txt", "the plan")
+	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup cleo --label desk", "parleyd user role ada admin",
+		"ada room create ops", "bob room join ops", "ada send #ops @bob look --file "+file, "bob files #ops",
+		"bob download #ops 2 --output "+s.dir, "bob download #ops 1", "bob send #ops --thread 2 seen", "bob send #ops --thread 99 lost",
+		"bob react #ops 2 tada", "bob react #ops 2 no-emoji", "bob pin #ops 2", "ada pins #ops", "ada threads", "bob mentions", "ada unread",
+		"ada history #ops", "ada history #ops --thread 2", "ada mark read #ops --thread 2", "ada unfollow #ops 2", "ada follow #ops 2",
+		"bob unpin #ops 2", "ada send bob,cleo lunch", "cleo history ada,bob", "bob read", "bob me --name Bob --title Operations", "ada people bob",
+		"bob notifications #ops everything", "bob mute ada,cleo", "bob quiet 22:00-07:00 UTC", "bob previews off", "bob pause 1h",
+		"bob notifications", "bob resume", "bob unmute ada,cleo",
+		"ada hook create ops alerts", "ada hook list", "ada hook revoke ops alerts", "bob bot create echo", "ada bot create echo",
+		"ada bot list", "ada bot token echo", "ada bot revoke echo", "parleyd bot list --json",
+		"ada room rename ops launch", "ada room info ops", "ada room free ops", "ada room create secret --private", "ada room share secret",
+		"ada room unshare secret", "ada invite --guest", "ada invite list", "parleyd invite list --json", "ada user role cleo guest",
+		"cleo room list", "ada user list", "bob device list", "ada user devices bob", "ada user reset cleo", "ada user logout cleo",
+		"ada settings max-file 1MiB", "bob settings max-file 2MiB", "ada retention #launch 30 --yes", "ada retention",
+		"bob export "+filepath.Join(s.dir, "bob.zip"), "parleyd export --json "+filepath.Join(s.dir, "all.zip"),
+		"parleyd files --json", "parleyd room list --json", "parleyd health", "parleyd domain",
+		"bob report #launch 2 rude", "ada reports", "bob reports", "ada remove #launch 3", "bob history #launch",
+		"ada room delete launch --confirm launch", "ada user erase cleo --confirm cleo", "ada actions")
+	for _, a := range s.answers {
+		if a.code == 64 { // both versions would agree on that, and nothing would be compared
+			s.t.Errorf("%s is a usage error: %v", a.command, a.objects)
+		}
+	}
+	return s.answers
+}
+
+// useTeams has two people send and download a file, and reply to it in a thread, react and pin.
+func useTeams(t *testing.T, h *histories, room string, owner, guest person) {
+	t.Helper()
+	file := newFile(t, "plan.txt", "the plan of "+room)
+	root := fmt.Sprint(objectsOf(t, h.parley(owner, "send", room, "--file", file, "--json"))[0]["seq"])
+	h.parley(guest, "send", room, "--thread", root, "seen")
+	h.parley(guest, "react", room, root, "tada")
+	h.parley(guest, "pin", room, root)
+	sameObjects(t, owner.parley("pins", room, "--json"), `{"files":[{"name":"plan.txt"}],"replies":1,"reactions":[{"emoji":"🎉","count":1}]}`)
+	contains(t, guest.parley("download", room, root, "--output", "-"), "the plan of "+room)
+}
