@@ -3,23 +3,22 @@
 package browser
 
 import (
-	"path/filepath"
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/internal/tier"
 )
 
-// releasedCluster runs the released parleyd. After upgrade, servers that are started are today's.
+// releasedCluster runs the parleyd of 0.2. After upgrade, servers that are started are today's.
 func releasedCluster(t *testing.T, size int) (c *cluster, upgrade func()) {
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
-	upgrade = install(t, filepath.Join(*releasedDir, "parleyd"))
+	upgrade = install(t, proctest.Named("0.2"))
 	return startCluster(t, size), upgrade
 }
 
-// Today's page may meet a released server behind a proxy. It says what that lacks, and the old actions work.
+// Today's page may meet a server of 0.2 behind a proxy. It says what that lacks, and the old actions work.
 func TestReleasedPageServerLacksAdministration(t *testing.T) {
+	tier.Nightly(t, "promises")
 	c, upgrade := releasedCluster(t, 1)
 	upgrade()
 	f := startFileProxy(t, c)
@@ -45,9 +44,10 @@ func TestReleasedPageServerLacksAdministration(t *testing.T) {
 	ada.sees("#toast", "bob is suspended")
 }
 
-// During an upgrade, today's server shows the lists. What needs the new level is refused, also while a released server leads, and
+// During an upgrade, today's server shows the lists. What needs the new level is refused, also while a server of 0.2 leads, and
 // holds up no message.
 func TestReleasedPageLeaderLacksAdministration(t *testing.T) {
+	tier.Nightly(t, "promises")
 	c, upgrade := releasedCluster(t, 3)
 	c.person(chat.Signup{Name: "bob"})
 	c.person(chat.Signup{Name: "ada"}).do(chat.Logout{})

@@ -18,26 +18,23 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp/kb"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
 // Three people use every feature of a conversation while leaders are killed: Zoë in a wide window with the keyboard alone, Bob on a
-// phone with a finger, and Cy at a terminal. Dora sits in their room with the released client. In the end all have the same messages
+// phone with a finger, and Cy at a terminal. Dora sits in their room with the client of 0.2. In the end all have the same messages
 // and reactions, each once. With -v the log tells the story:
 //
-//	old=$(mktemp -d) && git archive 1dd9770 | tar -x -C "$old" && go build -C "$old" -o bin/ ./cmd/parley
-//	go test ./realnet/web/browser -count=1 -v -run TestEveryFeatureWhileLeadersAreKilled -all -released="$old/bin"
+//	go test -tags nightly ./realnet/web/browser -v -run TestEveryFeatureWhileLeadersAreKilled
 func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
-	tier.Nightly(t, "page")
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
+	tier.Nightly(t, "promises")
 	c := startMortalCluster(t)
 	page := c.pageOf(c.leader())
 	zoe, bob := keyboardUser{open(t, page)}, newPhoneUser(open(t, page))
-	cy, dora := c.terminal(program(t, "parley")), c.terminal(filepath.Join(*releasedDir, "parley"))
+	cy, dora := c.terminal(program(t, "parley")), c.terminal(filepath.Join(proctest.Named("0.2").Commands(t), "parley"))
 	var said []string // in the room, as typed
 	text := func(typed string) string {
 		said = append(said, typed)

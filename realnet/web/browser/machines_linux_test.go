@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -21,9 +20,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"parley/internal/tier"
 )
 
-var pebble = flag.String("pebble", "", "the `directory` that has pebble and pebble-challtestsrv; .ci/domain builds them")
+// pebble is the directory of Pebble's programs. It is empty, so they are found on PATH.
+var pebble = new(string)
 
 // internet is a bridge inside the network of .ci/isolate, with a DNS server and a CA. Machines are network namespaces on it.
 type internet struct {
@@ -40,9 +42,6 @@ const (
 
 func startInternet(t *testing.T) *internet {
 	onlyIsolated(t)
-	if *pebble == "" {
-		t.Skip("needs -pebble: .ci/domain runs it")
-	}
 	n := &internet{t: t, dir: t.TempDir()}
 	program(t, "parleyd")
 	run(t, "ip", "link", "add", "internet", "up", "type", "bridge")
@@ -56,7 +55,7 @@ func startInternet(t *testing.T) *internet {
 		check(t, syscall.Mount(filepath.Join(n.dir, name), "/etc/"+name, "", syscall.MS_BIND, ""))
 	}
 	t.Cleanup(func() { check(t, syscall.Unmount("/etc/resolv.conf", 0)) })
-	startCommand(t, exec.Command(filepath.Join(*pebble, "pebble-challtestsrv"), "-dnsserver", routerAddress+":53", "-management", "127.0.0.1:8055",
+	startCommand(t, exec.Command(tier.Tool(t, "pebble-challtestsrv"), "-dnsserver", routerAddress+":53", "-management", "127.0.0.1:8055",
 		"-defaultIPv4=", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01=", "-doh="))
 	n.until("the DNS server", func() bool { return n.tellDNS("clear-a", "ca.chat.example.test") == nil })
 	n.setRecords("ca.chat.example.test", routerAddress)
@@ -102,7 +101,7 @@ func (n *internet) startCA(life time.Duration, refused ...string) (_ *process, r
 		"domainBlocklist": refused, "profiles": map[string]any{"default": map[string]any{"validityPeriod": int(life.Seconds())}},
 	}})
 	check(n.t, os.WriteFile(filepath.Join(n.dir, "pebble.json"), config, 0o600))
-	cmd := exec.Command(filepath.Join(*pebble, "pebble"), "-config", filepath.Join(n.dir, "pebble.json"), "-dnsserver", routerAddress+":53")
+	cmd := exec.Command(tier.Tool(n.t, "pebble"), "-config", filepath.Join(n.dir, "pebble.json"), "-dnsserver", routerAddress+":53")
 	cmd.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0")
 	p := startCommand(n.t, cmd)
 	var root string

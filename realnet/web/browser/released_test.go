@@ -3,7 +3,7 @@
 package browser
 
 import (
-	"flag"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -12,13 +12,25 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/internal/tier"
 )
 
-var releasedDir = flag.String("released", "", "`directory` with the commands of a release that has a page, which .ci/promises builds")
+// eachRelease runs a subtest for each release that knows a feature level.
+func eachRelease(t *testing.T, level uint8, test func(*testing.T, proctest.Release)) {
+	for _, r := range proctest.Releases(level) {
+		t.Run(r.Name, func(t *testing.T) { test(t, r) })
+	}
+}
 
-// install makes a file the parleyd of all tests, until this one ends.
-func install(t *testing.T, parleyd string) (uninstall func()) {
-	path := program(t, "parleyd")
+// install makes the parleyd of a release that of all tests, until this one ends. So the test must not be parallel.
+func install(t *testing.T, r proctest.Release) (uninstall func()) {
+	path, parleyd := program(t, "parleyd"), filepath.Join(r.Commands(t), "parleyd")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("BROKEN PROMISE of %s (%s): its page goes on working, and what it stored opens whole", r.Name, r.Commit)
+		}
+	})
 	check(t, os.Rename(path, path+".today"))
 	check(t, os.Symlink(parleyd, path))
 	uninstall = func() { _ = os.Rename(path+".today", path) } // the second time there is none
@@ -26,14 +38,12 @@ func install(t *testing.T, parleyd string) (uninstall func()) {
 	return uninstall
 }
 
-// Browsers that used the page of a release stay signed in when the server is upgraded, and keep their drafts, mutes and pending
+// Browsers that used the page of 0.2 stay signed in when the server is upgraded, and keep their drafts, mutes and pending
 // texts. Ada has closed the page, so today's finds what it stored. Cleo's stays open, and talks to today's server.
 // Dora's stays open without a connection, and is then reloaded.
 func TestReleasedPage(t *testing.T) {
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
-	upgrade := install(t, filepath.Join(*releasedDir, "parleyd"))
+	tier.Slow(t)
+	upgrade := install(t, proctest.Named("0.2"))
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
 	version := func() string { return c.says(`server started" .* version=(\S+)`) }
@@ -102,12 +112,78 @@ func TestReleasedPage(t *testing.T) {
 	ada.until("all('.check').find((e) => e.textContent === 'Mute').querySelector('input').checked")
 }
 
-// Browsers that keep today's page get that of a release after a downgrade, with their drafts and pending texts.
+// Browsers with the service worker of a release stay signed in when the server is upgraded, and keep their drafts, attached files,
+// pending texts and pending uploads. One tab stays open. One is closed, and the worker brings the release's page back first.
+// The third browser has lost the kept page, so only today's code reads what it stored.
+func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
+	tier.Slow(t)
+	eachRelease(t, chat.Teams, func(t *testing.T, r proctest.Release) {
+		upgrade := install(t, r)
+		c := startCluster(t, 1)
+		serveAgain := c.serveAlone()
+		bob := c.person(chat.Signup{Name: "bob"})
+		root := bob.say("#general", "a question")
+		plan, video := onDisk(t, "plan.pdf", noise(3000)), onDisk(t, "video.bin", noise(100<<10))
+		var tabs []*tab
+		for _, name := range []string{"ada", "cleo", "dora"} {
+			p := open(t, c.url).signUp(name)
+			room, thread := p.roomAndThread()
+			room.choose(plan)
+			p.hasStored(1)
+			room.draft("a draft")
+			p.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
+			thread.draft("a draft in the thread")
+			bob.say(name, "hello")
+			p.visit("#/to/bob")
+			p.sees("#title", "bob")
+			p.shows("hello")
+			p.hasKept()
+			tabs = append(tabs, p)
+		}
+		stillOpen, closed, withoutPage := tabs[0], tabs[1], tabs[2]
+
+		c.stop()
+		for _, p := range tabs {
+			p.say("pending")
+			p.sees("#pending", "pending")
+			pane{p, "#talk"}.choose(video)
+			p.until(keptFiles + " === 2")
+			p.say("the video")
+			p.sees("#pending .tile", "video.bin")
+		}
+		withoutPage.is("await caches.delete('page')")
+		closed.do(chromedp.Navigate("about:blank"))
+		withoutPage.do(chromedp.Navigate("about:blank"))
+
+		upgrade()
+		serveAgain()
+		sent := []string{"hello", "pending", fmt.Sprint("the video ", video)}
+		stillOpen.hasSent(sent...)
+		stillOpen.reloadAndWait()
+		closed.do(chromedp.Navigate(c.url))
+		withoutPage.do(chromedp.Navigate(c.url))
+		today := value[string](withoutPage, "document.documentElement.dataset.version")
+		inRoom := []string{"a question"}
+		for _, p := range tabs {
+			p.runsVersion(today)
+			p.hasKept()
+			p.visit("#/to/bob")
+			p.sees("#title", "bob")
+			p.hasSent(sent...)
+			p.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
+			p.until("all('textarea').map((e) => e.value).join() === 'a draft,a draft in the thread'")
+			p.hasStored(1)
+			pane{p, "#talk"}.press("Send")
+			inRoom = append(inRoom, fmt.Sprint("a draft ", plan))
+			p.hasSent(inRoom...)
+		}
+	})
+}
+
+// Browsers that keep today's page get that of 0.2 after a downgrade, with their drafts and pending texts.
 func TestReleasedPageAfterDowngrade(t *testing.T) {
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
-	released := filepath.Join(*releasedDir, "parleyd")
+	tier.Nightly(t, "promises")
+	released := proctest.Named("0.2")
 	upgrade := install(t, released)
 	c := startCluster(t, 1)
 	upgrade()
@@ -129,13 +205,11 @@ func TestReleasedPageAfterDowngrade(t *testing.T) {
 	ada.until("!await navigator.serviceWorker.getRegistration() && !await caches.has('page')")
 }
 
-// The page of a release gets one of its scripts from today's server, as behind a proxy during the upgrade. It says so, and reloads.
+// The page of 0.2 gets one of its scripts from today's server, as behind a proxy during the upgrade. It says so, and reloads.
 func TestReleasedPageMeetsTodaysFiles(t *testing.T) {
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
+	tier.Nightly(t, "promises")
 	today := startFileProxy(t, startCluster(t, 1))
-	install(t, filepath.Join(*releasedDir, "parleyd"))
+	install(t, proctest.Named("0.2"))
 	f := startFileProxy(t, startCluster(t, 1))
 	for _, script := range []string{"/outbox.js", "/main.js", "/dom.js", "/timeline.js"} {
 		f.answer(func(w http.ResponseWriter, r *http.Request) {

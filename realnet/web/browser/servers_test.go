@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -27,13 +28,7 @@ func check(t testing.TB, err error) {
 }
 
 // program builds a command, once.
-func program(t testing.TB, name string) string {
-	path := filepath.Join(scratch, name)
-	if _, err := os.Stat(path); err != nil {
-		run(t, "go", "build", "-ldflags=-s -w", "-o", path, "../../../cmd/"+name)
-	}
-	return path
-}
+func program(t testing.TB, name string) string { return proctest.Build(t, scratch, "cmd/"+name) }
 
 func run(t testing.TB, name string, args ...string) string {
 	t.Helper()

@@ -1,0 +1,43 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"syscall"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+)
+
+// A server keeps the domain and the certificates that a release got, and serves them while the CA is away. It then renews them.
+func TestReleasedDomain(t *testing.T) {
+	tier.Nightly(t, "domain")
+	eachRelease(t, chat.Teams, func(t *testing.T, r proctest.Release) {
+		n := startInternet(t)
+		ca, _ := n.startCA(90 * 24 * time.Hour)
+		upgrade := install(t, r)
+		m, own := n.newMachine(1), "n1."+teamName
+		n.setRecords(teamName, m.ip)
+		n.setRecords(own, m.ip)
+		m.parleyd(append([]string{"init", "--team", "--domain", teamName, "--advertise", m.ip + ":2056"}, n.caFlags()...))
+		m.serve("serve")
+		shared, its := m.serves(teamName, nil), m.serves(own, nil)
+		m.kill()
+
+		upgrade()
+		func() {
+			check(t, syscall.Kill(ca.pid, syscall.SIGSTOP))
+			defer func() { check(t, syscall.Kill(ca.pid, syscall.SIGCONT)) }()
+			m.serve("serve")
+			if !m.serves(teamName, nil).Equal(shared) || !m.serves(own, nil).Equal(its) {
+				t.Error("the server has other certificates than before the upgrade")
+			}
+		}()
+		m.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
+		m.parleyd([]string{"domain", "renew"})
+		n.until("new certificates", func() bool { return !m.serves(teamName, nil).Equal(shared) && !m.serves(own, nil).Equal(its) })
+	})
+}
