@@ -10,6 +10,9 @@ import (
 // A feature level is a set of rules. Every entry of the log names the level that it was written with, and is applied
 // by the rules of that level for ever: so an old log gives the same rows in every later version. docs/operating/upgrades.md says
 // what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
+//
+// A level is closed once a release knows it, and release 0.3 knows all up to Teams. So a new command, field, table, setting,
+// event or rule needs a level above Teams: see TestReleasedLevelsAreClosed in realnet/released.
 const (
 	// FirstLevel is known to every program there is.
 	FirstLevel uint8 = 1

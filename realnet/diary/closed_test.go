@@ -1,0 +1,76 @@
+package diary
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The newest format that a release writes, and that release's feature level.
+const (
+	releasedFormat format = 5
+	releasedLevel         = chat.Teams
+)
+
+// A released format does not grow. Its types keep their fields, a new type in an input log needs a new format, and a new table or
+// column needs a new feature level too.
+func TestReleasedFormatIsClosed(t *testing.T) {
+	golden, err := os.ReadFile(fmt.Sprintf("testdata/format%d.txt", releasedFormat))
+	if err != nil {
+		t.Fatal(err)
+	}
+	today := releasedFormat.describe()
+	for line := range strings.Lines(string(golden)) {
+		if line = strings.TrimSpace(line); !today[line] {
+			t.Errorf("format %d is closed, but this has changed or is gone: %s", releasedFormat, line)
+		}
+		delete(today, line)
+	}
+	for _, line := range slices.Sorted(maps.Keys(today)) {
+		if newest == releasedFormat {
+			t.Errorf("format %d is closed, so add one as CONTRIBUTING.md says, for: %s", releasedFormat, line)
+		} else if strings.HasPrefix(line, "column") && chat.NewestLevel == releasedLevel {
+			t.Errorf("feature level %d is closed, so add one for: %s", releasedLevel, line)
+		}
+	}
+}
+
+// describe has a line for each column of today's tables, and for each struct in an input log with the fields that it has in f.
+func (f format) describe() map[string]bool {
+	lines, seen := map[string]bool{}, map[reflect.Type]bool{tableType: true}
+	for _, table := range replica.Catalogue() {
+		for i, c := range table.Columns {
+			lines[fmt.Sprintf("column %s %d %s, kind %d", table.Name, i, c.Name, c.Kind)] = true
+		}
+	}
+	var walk func(reflect.Type)
+	walk = func(t reflect.Type) {
+		if seen[t] {
+			return
+		}
+		seen[t] = true
+		switch t.Kind() {
+		case reflect.Pointer, reflect.Slice, reflect.Array:
+			walk(t.Elem())
+		case reflect.Struct:
+			words := []string{"type", t.Name()}
+			for i := range f.fields(t) {
+				words = append(words, t.Field(i).Name+":"+t.Field(i).Type.Kind().String())
+				walk(t.Field(i).Type)
+			}
+			lines[strings.Join(words, " ")] = true
+		}
+	}
+	walk(reflect.TypeFor[replica.Output]())
+	for _, t := range known {
+		walk(t)
+	}
+	return lines
+}
