@@ -35,12 +35,16 @@ var varyingInTeams = slices.Concat(varying, strings.Fields(`id online last_reply
 // codes, and JSON objects with at least the same fields.
 func TestReleasedScripts(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
+	all := tier.Size(false, true) // else each release runs only the script of what it brought
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
-		t.Run("direct", func(t *testing.T) { compareScript(t, old, directScript, varying) })
+		if all || r.Level < chat.Rooms {
+			t.Run("direct", func(t *testing.T) { compareScript(t, old, directScript, varying) })
+		}
 		settings := []string{"--login-policy", "multi", "--send-rate", "0"}
-		if r.Level >= chat.Rooms {
+		if r.Level == chat.Rooms || all && r.Level > chat.Rooms {
 			t.Run("rooms", func(t *testing.T) { compareScript(t, old, roomsScript, varying, settings...) })
 		}
 		if r.Level >= chat.Teams {

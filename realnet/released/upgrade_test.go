@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -86,7 +87,11 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 		s.upgrade(old, func() {
 			rounds++
 			cleo, dan = dan, cleo
+			adas.pause.Lock() // or the two would take most of the processors
+			bobs.pause.Lock()
 			r.useRooms(t, h, fmt.Sprint("#room", rounds), cleo, dan)
+			adas.pause.Unlock()
+			bobs.pause.Unlock()
 			adas.more(20)
 			bobs.more(20)
 		})
@@ -203,6 +208,7 @@ type talker struct {
 	cmd   *exec.Cmd
 	in    io.WriteCloser
 	acked atomic.Int64
+	pause sync.Mutex // no message begins while a test holds it
 	quit  chan struct{}
 	ended chan error
 }
@@ -235,7 +241,9 @@ func (k *talker) send(receipts *bufio.Scanner) error {
 			return k.cmd.Wait()
 		default:
 		}
+		k.pause.Lock()
 		fmt.Fprintf(k.in, "message %d\n", k.acked.Load()+1) // that it has ended is seen next
+		k.pause.Unlock()
 		if !receipts.Scan() || !strings.Contains(receipts.Text(), `"state":"sent"`) {
 			return fmt.Errorf("after %d messages: %q, %w", k.acked.Load(), receipts.Text(), k.cmd.Wait())
 		}
