@@ -38,23 +38,23 @@ func TestReleasedScripts(t *testing.T) {
 	tier.Again(t, "promises")
 	all := tier.Size(false, true) // else each release runs only the script of what it brought
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		old := r.commands(t)
 		r.promised(t, programsWork)
 		if all || r.Level < chat.Rooms {
-			t.Run("direct", func(t *testing.T) { compareScript(t, old, directScript, varying) })
+			t.Run("direct", func(t *testing.T) { compareScript(t, r, directScript, varying) })
 		}
 		settings := []string{"--login-policy", "multi", "--send-rate", "0"}
 		if r.Level == chat.Rooms || all && r.Level > chat.Rooms {
-			t.Run("rooms", func(t *testing.T) { compareScript(t, old, roomsScript, varying, settings...) })
+			t.Run("rooms", func(t *testing.T) { compareScript(t, r, roomsScript, varying, settings...) })
 		}
 		if r.Level >= chat.Teams {
-			t.Run("teams", func(t *testing.T) { compareScript(t, old, teamsScript, varyingInTeams, settings...) })
+			t.Run("teams", func(t *testing.T) { compareScript(t, r, teamsScript, varyingInTeams, settings...) })
 		}
 	})
 }
 
-func compareScript(t *testing.T, old binaries, run func(*script) []answer, varying []string, settings ...string) {
+func compareScript(t *testing.T, r release, run func(*script) []answer, varying []string, settings ...string) {
 	t.Parallel()
+	old := r.commands(t)
 	want := run(newScript(t, old, old, settings...))
 	for name, pair := range map[string][2]binaries{
 		"released parley, today's servers": {old, today},
@@ -65,7 +65,7 @@ func compareScript(t *testing.T, old binaries, run func(*script) []answer, varyi
 			answers := run(newScript(t, pair[0], pair[1], settings...))
 			for i, got := range answers[:min(len(answers), len(want))] {
 				// Only who proves a directory is told the number of accounts, and the commands of 0.1 and 0.2 cannot.
-				if pair[1] == today && (got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today) {
+				if r.Level < chat.Teams && pair[1] == today && (got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today) {
 					got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
 					continue
 				}
@@ -147,7 +147,7 @@ func (s *script) keep(command string, r result) {
 		if id, ok := object["id"].(string); ok && object["invite"] != nil { // drawn at random
 			object["id"] = len(id)
 		}
-		if object["state"] == "online" { // until a lease ends
+		if object["state"] == "online" { // when its lease ends depends on timing
 			object["state"] = "offline"
 		}
 		if list, ok := object["settings"].([]any); ok { // new settings come last, as new fields do

@@ -15,17 +15,12 @@ import (
 
 // After a failure a start reads from the disk, not from the system's memory.
 func TestReread(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "x")
+	path := filepath.Join(dirOnDisk(t), "x")
 	if err := os.WriteFile(path, make([]byte, 1<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if cached(t, path) == 0 {
 		tier.Lacks(t, "a file system with a page cache")
-	}
-	var st syscall.Statfs_t
-	const tmpfs = 0x01021994
-	if err := syscall.Statfs(path, &st); err != nil || st.Type == tmpfs {
-		tier.Lacks(t, "a TMPDIR on a disk: %v", err)
 	}
 	if err := sqlite.Reread(path); err != nil {
 		t.Fatal(err)
@@ -33,6 +28,20 @@ func TestReread(t *testing.T) {
 	if n := cached(t, path); n > 0 {
 		t.Errorf("%d pages are still in memory", n)
 	}
+}
+
+// dirOnDisk returns a temporary directory that is not in memory, as /tmp is on many systems.
+func dirOnDisk(t *testing.T) string {
+	const tmpfs = 0x01021994
+	for _, parent := range []string{os.TempDir(), "/var/tmp"} {
+		var st syscall.Statfs_t
+		if syscall.Statfs(parent, &st) == nil && st.Type != tmpfs {
+			t.Setenv("TMPDIR", parent)
+			return t.TempDir()
+		}
+	}
+	tier.Lacks(t, "a TMPDIR on a disk")
+	return ""
 }
 
 // cached counts the pages of a file of 1 MiB that are in memory.

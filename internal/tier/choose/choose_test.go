@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,14 +42,12 @@ func commandsOfCI(tree fs.FS) (commands string) {
 // gaps returns each reason for which a test might not run, or run in the wrong part.
 func gaps(s *source) []string {
 	found, commands := s.faults, commandsOfCI(s.tree)
-	isRun := map[string]bool{plain: true}
-	for _, m := range regexp.MustCompile(`(?:\.ci/tests|tier/choose) ([\w-]+)`).FindAllStringSubmatch(commands, -1) {
-		isRun[m[1]] = true
-	}
+	calls := regexp.MustCompile(`(?:\.ci/tests|tier/choose) ([\w-]+)((?: except| \./[\w/]+)*)`).FindAllStringSubmatch(commands, -1)
 	for _, t := range s.tests {
 		for _, part := range append([]string{t.part}, t.again...) {
-			if !isRun[part] {
-				found = append(found, fmt.Sprintf("%s: %s is in the part %q, which no script runs: add it to .ci/nightly", t.dir, t.name, part))
+			runsIt := func(call []string) bool { return call[1] == part && t.isChosen(part, strings.Fields(call[2])) }
+			if part != plain && !slices.ContainsFunc(calls, runsIt) {
+				found = append(found, fmt.Sprintf("%s: no script runs %s in the part %q: add a step", t.dir, t.name, part))
 			}
 		}
 		// One pattern chooses the tests of all packages.
@@ -60,6 +59,11 @@ func gaps(s *source) []string {
 	for _, dir := range s.modules {
 		if !strings.Contains(commands, "go test -C "+dir+" ./...") {
 			found = append(found, "no script runs go test -C "+dir+" ./...")
+		}
+	}
+	for _, dir := range s.tagged {
+		if !regexp.MustCompile(`go test -C .*-tags nightly .*\./` + path.Base(dir) + `\b`).MatchString(commands) {
+			found = append(found, "no script runs "+dir+" with -tags nightly")
 		}
 	}
 	return found
@@ -81,10 +85,11 @@ func TestEveryTestRunsInSomeTier(t *testing.T) {
 // smallTree has a test of each tier, and one more file.
 func smallTree(name, text string) fs.FS {
 	return fstest.MapFS{
-		".ci/run":     {Data: []byte(".ci/tests slow")},
-		".ci/nightly": {Data: []byte(".ci/disks\n# .ci/tests moon")},
-		".ci/disks":   {Data: []byte(".ci/tests disks")},
-		".ci/unused":  {Data: []byte(".ci/tests moon")},
+		".ci/run":      {Data: []byte(".ci/tests slow except ./page; go test -C tools ./...")},
+		"tools/go.mod": {},
+		".ci/nightly":  {Data: []byte(".ci/disks\n# .ci/tests moon")},
+		".ci/disks":    {Data: []byte(".ci/tests disks")},
+		".ci/unused":   {Data: []byte(".ci/tests moon")},
 		"a/a_test.go": {Data: []byte(`package a
 			func TestQuick(t *testing.T) { tier.Again(t, "disks") }
 			func TestLong(t *testing.T) { tier.Slow(t) }
@@ -111,6 +116,8 @@ func TestPlantedGapsAreFound(t *testing.T) {
 		{"b_test.go", "//go:build nightly\n\npackage b; func TestB(t *testing.T) { tier.Slow(t) }", "build constraint"},
 		{"b_test.go", "//go:build slow\n\npackage b; func TestB(t *testing.T) {}", "build constraint"},
 		{"b_windows_test.go", `package b; func TestB(t *testing.T) {}`, "build constraint"},
+		{"page/b_test.go", `package b; func TestB(t *testing.T) { tier.Slow(t) }`, "no script runs"},
+		{"tools/b/b_test.go", "//go:build nightly\n\npackage b; func TestB(t *testing.T) {}", "with -tags nightly"},
 		{"b/go.mod", `module b`, "go test -C b"},
 	} {
 		got := strings.Join(gaps(mustRead(t, smallTree(c.file, c.text))), "\n")

@@ -30,14 +30,19 @@ func main() {
 	fmt.Println(strings.Join(args, "\n"))
 }
 
-// arguments makes go test run the tests of a part that are in one of dirs, or in none of them if the first is "except".
-// Without dirs it looks everywhere.
+// isChosen reports whether the test runs in a part, and is in one of dirs. If the first of them is "except", it must be in none.
+// Without dirs it may be anywhere.
+func (t test) isChosen(part string, dirs []string) bool {
+	except := len(dirs) == 0 || dirs[0] == "except"
+	isListed := slices.ContainsFunc(dirs, func(dir string) bool { return path.Clean(dir) == t.dir })
+	return isListed != except && (t.part == part || slices.Contains(t.again, part))
+}
+
+// arguments makes go test run the chosen tests.
 func arguments(tests []test, part string, dirs []string) ([]string, error) {
 	var names, packages []string
-	except := len(dirs) == 0 || dirs[0] == "except"
 	for _, t := range tests {
-		isListed := slices.ContainsFunc(dirs, func(dir string) bool { return path.Clean(dir) == t.dir })
-		if isListed != except && t.runsIn(part) {
+		if t.isChosen(part, dirs) {
 			names, packages = append(names, t.name), append(packages, "./"+t.dir)
 		}
 	}

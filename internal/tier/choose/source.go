@@ -25,12 +25,11 @@ type test struct {
 	again     []string // the nightly parts that run it too
 }
 
-func (t test) runsIn(part string) bool { return t.part == part || slices.Contains(t.again, part) }
-
 // source is what the Go files of a tree say about its tests.
 type source struct {
 	tests   []test   // of the main module
-	modules []string // directories of the other modules, whose tests CI runs all at once
+	modules []string // directories of the other modules, which cannot import tier
+	tagged  []string // their packages that have tests outside the plain tier
 	faults  []string // places at which a test could silently not run
 
 	tree  fs.FS
@@ -82,6 +81,8 @@ func (s *source) readFile(name string) error {
 		}
 		if !inOtherModule {
 			s.tests = append(s.tests, t)
+		} else if part != plain {
+			s.tagged = append(s.tagged, t.dir)
 		}
 	}
 	for _, example := range doc.Examples(file) {

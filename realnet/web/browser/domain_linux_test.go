@@ -118,7 +118,7 @@ func TestDomainWithBadInput(t *testing.T) {
 	n := startInternet(t)
 	m := n.newMachine(1)
 	m.parleyd([]string{"init", "--advertise", m.ip + ":2056"})
-	other := startCommand(t, m.command(filepath.Join(*pebble, "pebble-challtestsrv"), "-http01", m.ip+":443",
+	other := startCommand(t, m.command(tier.Tool(t, "pebble-challtestsrv"), "-http01", m.ip+":443",
 		"-management", "127.0.0.1:8055", "-dnsserver=", "-https01=", "-tlsalpn01=", "-doh="))
 	n.until("another program on port 443", func() bool {
 		answer, _ := get(m.ip, "http://other:443", nil)

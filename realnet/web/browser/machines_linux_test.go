@@ -24,9 +24,6 @@ import (
 	"parley/internal/tier"
 )
 
-// pebble is the directory of Pebble's programs. It is empty, so they are found on PATH.
-var pebble = new(string)
-
 // internet is a bridge inside the network of .ci/isolate, with a DNS server and a CA. Machines are network namespaces on it.
 type internet struct {
 	t     *testing.T
