@@ -399,6 +399,7 @@ func forTests(module, imp string) bool {
 
 // Every package says in one place what it is.
 func TestOnePackageDoc(t *testing.T) {
+	tier.Slow(t)
 	_, packages := ours(t)
 	for name, p := range packages {
 		var docs []string

@@ -74,7 +74,7 @@ func (b *memoryBucket) List(_ context.Context, prefix string) (map[string]int64,
 // A room with many files is deleted, and the server is killed before any bytes have gone. After its restart they leave the cache and
 // the bucket, and a file of another room stays.
 func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	bucket, tuning := &memoryBucket{objects: map[string][]byte{}}, soonPurged
 	tuning.FileGrace = 100 * time.Millisecond // the bucket is listed every 72 times that
 	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: func(string) (realnet.Bucket, error) { return bucket, nil }})

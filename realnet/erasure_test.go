@@ -350,7 +350,7 @@ func (s *erasureScene) kill(i int) {
 // The same with faults. n3 is away throughout. n4 is killed with half a snapshot from before, and n5 joins meanwhile. The leader is
 // killed in the middle of a sweep, and again in the middle of its next purge.
 func TestErasedBytesAfterFaults(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := newErasureScene(t)
 	sweepGoesOn := sync.OnceFunc(func() { s.inSweep.Store(0); close(s.sweepGoesOn) })

@@ -110,6 +110,7 @@ func TestSeedsDoAllThereIs(t *testing.T) {
 
 // No seed draws what Parley does not promise to survive; a plan written by hand may hold it.
 func TestNoSeedDrawsWhatIsForHands(t *testing.T) {
+	tier.Slow(t)
 	if slices.Contains(FaultKinds(), LyingDisk) {
 		t.Errorf("%s is among the faults of seeds: %v", LyingDisk, FaultKinds())
 	}

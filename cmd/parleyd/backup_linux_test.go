@@ -38,7 +38,7 @@ func TestBackupDiskIsNotMounted(t *testing.T) {
 // Without a majority, and with a frozen server, backup create ends with a command that works as written. That backup has
 // what the server has acknowledged.
 func TestBackupWithoutMajority(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := cluster(t, 3)
 	ada := realnettest.NewPerson("ada", "", s.addresses)

@@ -46,7 +46,7 @@ func (g *gatedStore) Rows(ranges []row.Range) (replica.Rows, error) {
 // The tools for a server's data work before, between and after the steps of sweeps, on conversations that begin above number 1 and
 // on messages of an erased author. A cluster that is recovered from such a store finishes the sweeps, and has all that was not erased.
 func TestToolsDuringSweeps(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	gate := &gatedStore{reads: make(chan chan struct{}), over: t.Context().Done()}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, OpenStore: func(dir string, h *realnet.Home) (_ replica.Store, err error) {
 		id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain()}

@@ -142,7 +142,7 @@ func missingLine(f chat.File) string { return fmt.Sprintf("missing: file %d %q",
 // A backup has all files, also if its server is stopped and has lost some. Damage to a server is found and mended. A damaged backup
 // restores the rest, the cluster declares that file lost, and an import brings it back.
 func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	a, dir := newAlbum(t, 3), t.TempDir()
 	s, small, large, last := a.s, a.send(10), a.send(3<<20), a.send(70_000)
 	a.untilEverywhere(2)

@@ -17,7 +17,7 @@ import (
 // A fleet sums up what its worlds came to, its canary dies, and the number of workers makes no
 // difference to what it says.
 func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	var first []map[string]any
 	for _, jobs := range []int{1, 3} {
 		r := parleysim(t, "fleet", "--seeds=0-2,5,7", "--each", "--twin", fmt.Sprintf("--jobs=%d", jobs))

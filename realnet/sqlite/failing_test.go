@@ -19,8 +19,7 @@ import (
 // afterwards: when it is started again, when it goes on and then loses power, and when it loses power
 // at once.
 func TestFailingDisk(t *testing.T) {
-	tier.Slow(t)
-	tier.Again(t, "sweeps")
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
 	base := sqlite.NewPlatter()

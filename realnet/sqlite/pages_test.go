@@ -14,7 +14,7 @@ var pageFlips = flag.Int("flips", 150, "TestPagesAreReadAsSQLiteDoes flips so ma
 // Whatever bit flips in a store of many pages, what is taken for good when read from the pages is good for SQLite,
 // too; and what nothing has happened to is. There are trees of three levels, rows longer than a page, and free pages.
 func TestPagesAreReadAsSQLiteDoes(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	p, s, l := onPlatter(t)
 	for i := range 24 {

@@ -252,7 +252,7 @@ func TestReloadNeedsNoFiles(t *testing.T) {
 // A tab keeps its version while a proxy answers with two. It takes the new one when nothing is open, with its draft, and does not go
 // back when the proxy does. A reload by the user does.
 func TestTabTakesNewVersion(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "page")
 	for name, script := range map[string]string{"worker": "", "no worker": "delete Navigator.prototype.serviceWorker;"} {
 		t.Run(name, func(t *testing.T) {
 			f := startFileProxy(t, startCluster(t, 1))
