@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // An operator sets limits and cleans up after a deleted account. What an account has written counts under the next leader, too.
 func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()

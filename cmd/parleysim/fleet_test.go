@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package main
 
 import (
@@ -60,7 +62,6 @@ func TestAFleetSpeaksInWords(t *testing.T) {
 
 // If nobody sees the canary's lie, the fleet says that it is blind, whatever else it saw.
 func TestABlindFleetIsNoticed(t *testing.T) {
-	tier.Slow(t)
 	deaf := append(sim.Checkers(), sim.Refusals()...)
 	args := []string{"fleet", "--seeds=1", "--no-checker=" + strings.Join(deaf, ",")}
 	r := parleysim(t, args...)
@@ -74,7 +75,6 @@ func TestABlindFleetIsNoticed(t *testing.T) {
 
 // An interrupted fleet gives the summary of what ran.
 func TestAnInterruptedFleetSumsUp(t *testing.T) {
-	tier.Slow(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out, stderr strings.Builder

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package main
 
 import (
@@ -13,7 +15,6 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/realnet/diary"
 	"parley/sim"
 )
@@ -118,7 +119,6 @@ func TestEveryCommandHasHelp(t *testing.T) {
 
 // One world is one line; the same world from the plan that was saved goes the same way.
 func TestARunIsALine(t *testing.T) {
-	tier.Slow(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
 	r := parleysim(t, "run", "--seed=3", "--twin", "--save="+plan)
 	if r.code != exitOK || !strings.HasPrefix(r.out, "seed 3: ") || !strings.HasSuffix(r.out, ": nothing found\n") || strings.Count(r.out, "\n") != 1 {
@@ -223,7 +223,6 @@ func TestSeedsAreListsOfRanges(t *testing.T) {
 
 // Every moment of a short world is a crash point. With a disk that lies somebody notices, and the plan is kept.
 func TestEveryMomentIsACrashPoint(t *testing.T) {
-	tier.Slow(t)
 	p := sim.Short(1)
 	p.Chaos, p.Ops = p.Chaos/4, p.Ops[:1]
 	good := file(t, "good.json", string(p.Encode()))

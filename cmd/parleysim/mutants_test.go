@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package main
 
 import (
@@ -109,7 +111,6 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 
 // All planted bugs apply to the code as it is. Otherwise a change would break them unnoticed until the night.
 func TestPatchesApply(t *testing.T) {
-	tier.Slow(t)
 	git := tier.Tool(t, "git")
 	for _, dir := range []string{"sim/mutants", "realnet/testdata/guards", "cmd/parleystorm/testdata"} {
 		patches, _ := fs.Glob(os.DirFS("../.."), dir+"/*.patch")
@@ -164,7 +165,6 @@ const (
 // A hunt takes a checker's word for a kill, if the seed passes without the mutant. Running out of events,
 // a process that dies and one that hangs are no verdict, and the hunt goes on behind that seed.
 func TestWhatCountsAsAKill(t *testing.T) {
-	tier.Slow(t)
 	passes1, passes2 := strings.Replace(says1, "raft", "", 1), strings.Replace(says2, "digest", "", 1)
 	clean := program(t, "case \"$*\" in *--seeds=1-2*) "+passes1+passes2+";; *--seeds=2*) "+passes2+";; esac\n"+saysEnd)
 	for _, c := range []struct {

@@ -81,6 +81,7 @@ func TestFailingSyncDuringInstall(t *testing.T) {
 // Every operation of a purge fails, of one that rewrites the database and of one that does not. No save is lost, and a store
 // that goes on after a failed purge keeps what it acknowledges.
 func TestFailingDiskDuringPurge(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	used := used{t: t, purges: true, tr: truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1, 3000) })}

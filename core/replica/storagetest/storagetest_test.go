@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package storagetest
 
 import (
@@ -13,7 +15,6 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/tier"
 )
 
 func memory(_ testing.TB, b Birth) Site { return NewMemory(b) }
@@ -338,7 +339,6 @@ func fails(t *testing.T, c test, f Factory) bool {
 
 // Random lives find bugs by themselves, but for those that no life within the contract can meet.
 func TestDifferFindsBugs(t *testing.T) {
-	tier.Slow(t)
 	beyond := []string{"one view per range", "opens for anybody", "opens twice", "takes any seq", "forgets what was set aside", "never releases"}
 	for _, name := range slices.Sorted(maps.Keys(bugs)) {
 		f := func(_ testing.TB, b Birth) Site {

@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package world
 
 import (
@@ -8,7 +10,6 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -50,7 +51,6 @@ func TestWallClocksJump(t *testing.T) {
 
 // What clients see is the same whatever wall clocks show.
 func TestWallClocksDecideNothing(t *testing.T) {
-	tier.Slow(t)
 	t.Parallel()
 	seen := func(p plan.Plan) string {
 		r := run(p)

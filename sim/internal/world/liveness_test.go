@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package world
 
 import (
@@ -7,7 +9,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"
@@ -39,7 +40,6 @@ func secondPhase(exiles []plan.Exile, plant func(w *World)) *World {
 
 // With any of the things that can be wrong for good the core pays what it owes, and then all heals.
 func TestTheCoreLivesWithAnyExile(t *testing.T) {
-	tier.Slow(t)
 	t.Parallel()
 	for _, how := range []plan.Wrong{plan.Down, plan.Asleep, plan.CutOff, plan.Mute, plan.HardOfHearing, plan.Bridged, plan.Whispers, plan.FarOff, plan.WornDisk} {
 		for _, on := range []plan.Target{plan.TheLeader, "n5"} {

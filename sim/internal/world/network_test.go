@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package world
 
 import (
@@ -8,7 +10,6 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -164,7 +165,6 @@ func TestASwizzleEndsOtherwiseThanItBegan(t *testing.T) {
 // Datagrams overtake each other, packets of streams do not; and of a connection that breaks nothing
 // that was under way arrives.
 func TestStreamsKeepTheirOrder(t *testing.T) {
-	tier.Slow(t)
 	t.Parallel()
 	overtaken := map[bool]int{}
 	for seed := range uint64(12) {

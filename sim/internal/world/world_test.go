@@ -1,3 +1,5 @@
+//go:build slow || nightly
+
 package world
 
 import (
@@ -8,7 +10,6 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
 	"parley/sim/plan"
 )
 
@@ -46,7 +47,6 @@ func TestACloneGoesItsOwnWay(t *testing.T) {
 
 // After a crash in a healthy network the lowest live id leads: counted, not demanded of each run.
 func TestTheLowestLiveIDUsuallyLeads(t *testing.T) {
-	tier.Slow(t)
 	lowest := 0
 	const runs = 40
 	for seed := range uint64(runs) {
