@@ -537,11 +537,10 @@ func TestDocsNameRealTests(t *testing.T) {
 			}
 		}
 	}
-	pages, _ := filepath.Glob("docs/*.md")
-	parts, _ := filepath.Glob("docs/*/*.md")
-	pages = append(pages, parts...)
-	top, _ := filepath.Glob("*.md")
-	for _, page := range append(pages, top...) {
+	for _, page := range allPages(t) {
+		if page == filepath.Join("sim", "mutants", "results.md") { // generated, with the names that tests had when they ran
+			continue
+		}
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -19,6 +19,32 @@ var (
 	indexPage = filepath.Join("docs", "README.md")
 )
 
+// allPages lists the manual, and the pages beside the code.
+func allPages(t *testing.T) []string {
+	pages, _ := filepath.Glob("*.md") // a good pattern
+	for _, root := range []string{"docs", "cmd", "core", "internal", "linearizability", "realnet", "sim"} {
+		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+			if filepath.Ext(path) == ".md" {
+				pages = append(pages, path)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return pages
+}
+
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
 // hasAnchor reports whether a heading of the page has this anchor on GitHub.
 func hasAnchor(page, anchor string) bool {
 	text, _ := os.ReadFile(page) // a missing page has no headings
@@ -93,16 +119,9 @@ func TestDocsIndexListsEveryPage(t *testing.T) {
 
 // Every link and image in the manual leads to a file, and every anchor to a heading.
 func TestDocsLinksResolve(t *testing.T) {
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
-		pages, _ := filepath.Glob(pattern)
-		for _, page := range pages {
-			text, err := os.ReadFile(page)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if broken := brokenLinks(page, string(text)); broken != nil {
-				t.Errorf("%s has broken links: %q", page, broken)
-			}
+	for _, page := range allPages(t) {
+		if broken := brokenLinks(page, readPage(t, page)); broken != nil {
+			t.Errorf("%s has broken links: %q", page, broken)
 		}
 	}
 	planted := brokenLinks("README.md", `[a](#parley) [b](#none) [c](none.md) <img src="none.png">`)

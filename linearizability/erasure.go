@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The specification of erasure, written from docs/programming/erasure-rules.md: removing and reporting a message, deleting a room, and erasing an
+// The specification of erasure, written from core/chat/rules/erasure.md: removing and reporting a message, deleting a room, and erasing an
 // account. A message that has lost its text is like one that was taken back. retention.go has the messages that go by age.
 
 // More kinds of OpRoom. They also work in a direct conversation, and their answers have the Seq of their calls.

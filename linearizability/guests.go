@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The specification of guests, written from docs/programming/conversation-rules.md.
+// The specification of guests, written from core/chat/rules/conversations.md.
 //
 // No history says which invite a signup has used. So once there is an invite for guests, a new account's role is in doubt, and so is
 // its place in #general. It is taken for a member until an answer fits only one of the two. From then on it is held to that.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The specification of retention, written from docs/programming/erasure-rules.md. The leader erases old messages unasked, so no call stands for
+// The specification of retention, written from core/chat/rules/erasure.md. The leader erases old messages unasked, so no call stands for
 // that. The specification learns of it from the first answer that shows it, and then demands a cause: a retention that was in force
 // when the message may have been as old as that. From then on the message must stay away. How soon it goes is not judged.
 

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The specification of room names, renames, unarchiving and shared histories, written from docs/programming/conversation-rules.md.
+// The specification of room names, renames, unarchiving and shared histories, written from core/chat/rules/conversations.md.
 
 const (
 	maxRoomName    = 80 // characters behind '#'

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The specification of groups, written from docs/programming/conversation-rules.md. A group is a private room without owners. Its name is the
+// The specification of groups, written from core/chat/rules/conversations.md. A group is a private room without owners. Its name is the
 // folded names of all its members, in order.
 
 const (

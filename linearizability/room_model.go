@@ -2,7 +2,7 @@ package linearizability
 
 import "slices"
 
-// The specification of rooms, edits and read marks, written from docs/using/rooms.md. It has no clock, so E_TOO_LATE is outside it.
+// The specification of rooms, edits and read marks, written from core/chat/rules/rooms.md. It has no clock, so E_TOO_LATE is outside it.
 
 const (
 	general    = "#general" // is there from the start: before the cluster has rooms, nobody can tell

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The specification of threads, written from docs/programming/conversation-rules.md. A reply is a message of its conversation that names a root.
+// The specification of threads, written from core/chat/rules/conversations.md. A reply is a message of its conversation that names a root.
 // Of reactions, pins, following and the marks of threads it knows only who may give them for which message.
 
 const (

@@ -216,7 +216,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.IntVar(&t.stops, "handover", 0, "with --start: stop the leader `N` times as an operator would")
 	f.DurationVar(&o.settle, "settle", time.Second, "how long to wait before each failover, handover or round of --push channel")
 
-	f.StringVar(&o.record, "record", "", "write a history (docs/programming/linearizability.md) to `FILE`")
+	f.StringVar(&o.record, "record", "", "write a history (linearizability/README.md) to `FILE`")
 	f.StringVar(&o.latencies, "latencies", "", "write the distribution of latencies to `FILE`, for HdrHistogram's plotters")
 	f.StringVar(&o.svg, "svg", "", "plot throughput and latency over the LIST into `FILE`")
 	f.BoolVar(&o.json, "json", false, "print a JSON object a run")

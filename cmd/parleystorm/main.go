@@ -2,7 +2,7 @@
 
 // Command parleystorm tests real servers under faults. It builds parleyd and runs a cluster on loopback, each server behind a
 // proxy. People chat through the real client while servers are killed, frozen, cut off, replaced and added. Then the judge
-// decides what the people saw, and the servers' rows and files are compared. See docs/internals/storm.md.
+// decides what the people saw, and the servers' rows and files are compared. See cmd/parleystorm/README.md.
 //
 // A feature joins the storm with one entry in workload.go, and a fault with one in faults.go.
 package main
@@ -103,7 +103,7 @@ func parse(args []string, help io.Writer) (options, error) {
 	err := fl.Parse(args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(help, "parleystorm runs real servers under faults, and judges what their clients saw (docs/internals/storm.md).\n\n")
+		fmt.Fprint(help, "parleystorm runs real servers under faults, and judges what their clients saw (cmd/parleystorm/README.md).\n\n")
 		fl.SetOutput(help)
 		fl.PrintDefaults()
 		return o, err

@@ -10,7 +10,7 @@ import (
 	"parley/core/row"
 )
 
-// alertTwin is the part of docs/programming/notification-rules.md that says which messages wait for whom. It adds to a teamTwin.
+// alertTwin is the part of core/chat/rules/notifications.md that says which messages wait for whom. It adds to a teamTwin.
 type alertTwin struct {
 	*team
 	waiting map[*teamPerson][]twinAlert // of those who have a subscription

@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// Erasure has three stages (docs/programming/erasure-rules.md):
+// Erasure has three stages (core/chat/rules/erasure.md):
 //
 //  1. One entry erases. From then on no answer has what it has erased.
 //  2. If that is more than one message, the leader sweeps: it reads the rows, and commits small steps that delete them (erase_delete.go)

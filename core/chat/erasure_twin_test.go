@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The part of teamTwin that is docs/programming/erasure-rules.md. It erases at once, and knows nothing of sweeps.
+// The part of teamTwin that is core/chat/rules/erasure.md. It erases at once, and knows nothing of sweeps.
 
 type twinErasure struct {
 	retention    int64 // of the cluster

@@ -10,7 +10,7 @@ import (
 )
 
 // A file is a row here, and bytes on the servers' disks or in a bucket. Apply never looks at the bytes: the leader says when they
-// are safe. docs/internals/file-safety.md has the whole protocol.
+// are safe. core/replica/file-safety.md has the whole protocol.
 //
 // file_upload.go takes a file from its reservation to "stored". file_message.go gives it to a message or a profile, and says who may
 // read it. bucket.go says where files go that outgrow the disks, and file_rows.go has the tables.

@@ -14,7 +14,7 @@ import (
 // that was interrupted needs no memory of its own.
 //
 // A conversation is built as a hidden room, a message an entry (import_message.go). Nobody else can write there, so its numbers are
-// known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). docs/programming/import-rules.md has the rules.
+// known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). core/chat/rules/imports.md has the rules.
 
 // BadImport means that the fields of one step of an import do not fit together. Only the importing program gets it.
 // Rejected: report it as a bug, with the output of `parleyd import`.

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The part of teamTwin that is docs/programming/import-rules.md.
+// The part of teamTwin that is core/chat/rules/imports.md.
 
 // twinImport is what a teamConv has if an import has begun it.
 type twinImport struct {

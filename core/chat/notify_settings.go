@@ -9,7 +9,7 @@ import (
 	"parley/core/row"
 )
 
-// What an account wants to be notified of, and when (docs/programming/notification-rules.md). Clients follow these settings too.
+// What an account wants to be notified of, and when (core/chat/rules/notifications.md). Clients follow these settings too.
 //
 //   - web_push.go: the cluster's key, and the push services that it may use.
 //   - subscription.go: the devices that get Web Push.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// roomTwin is docs/programming/room-rules.md with maps, and with every message in memory. Eve is an administrator.
+// roomTwin is core/chat/rules/rooms.md with maps, and with every message in memory. Eve is an administrator.
 type roomTwin struct {
 	rooms  []*twinRoom
 	queued map[string]int

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The names, limits and events of rooms, and what can be read of them. docs/programming/room-rules.md has the rules.
+// The names, limits and events of rooms, and what can be read of them. core/chat/rules/rooms.md has the rules.
 
 // Where names a conversation: by ID if that is not 0, else by Name, which is "#room", the name of an account, or a group: see IsGroup.
 // Archived rooms and conversations with deleted accounts have only their ID.

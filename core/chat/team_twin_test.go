@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// teamTwin is docs/programming/conversation-rules.md with maps, and with every message in memory. This file has who may read and change which
+// teamTwin is core/chat/rules/conversations.md with maps, and with every message in memory. This file has who may read and change which
 // conversation, and activity_twin_test.go has the messages. Feeds and limits are left to roomTwin.
 type teamTwin struct {
 	at     Stamp

@@ -7,7 +7,7 @@
 // 2⁻¹²⁸, as far as anybody has measured. Sums may be added up: they are no linear function of the input.
 //
 // It stops nobody who wants two inputs with one sum. What guards a secret, or names a file, is SHA-256.
-// docs/adr/0005 says why this one.
+// Decision 5 in docs/internals/decisions.md says why this one.
 package checksum
 
 import (

@@ -10,7 +10,7 @@ import (
 	"parley/core/raft"
 )
 
-// Files lie beside the store, and their bytes never pass through the log (docs/internals/file-safety.md). This file keeps the list of the
+// Files lie beside the store, and their bytes never pass through the log (core/replica/file-safety.md). This file keeps the list of the
 // copies on this disk, and of the jobs that the shell is doing.
 //
 //   - files_calls.go: uploads and downloads wait here.

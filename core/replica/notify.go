@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 )
 
-// The leader sends the chat's alerts to push services (docs/programming/notification-rules.md). Two rules give guarantee G18:
+// The leader sends the chat's alerts to push services (core/chat/rules/notifications.md). Two rules give guarantee G18:
 //
 //   - It moves a subscription's position with chat.Notified only after the service has accepted. The next leader goes on from there, so
 //     a notification may be repeated, but is not lost.

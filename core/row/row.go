@@ -2,7 +2,7 @@
 //
 // The machines say what is to be kept as rows, the stores keep rows, snapshots carry rows, and
 // replicas compare digests of rows. None of them needs to know what the others mean by one, which
-// is why this package knows neither chat nor SQL. (docs/adr/0002 says why it is a room of its own.)
+// is why this package knows neither chat nor SQL. (Decision 2 in docs/internals/decisions.md says why it is a package of its own.)
 //
 // # Bytes
 //

@@ -122,9 +122,11 @@ func (r *release) prepare() error {
 	}
 	r.version = strings.TrimPrefix(strings.TrimPrefix(version, "parleyd "), "v")
 	docs := "share/doc/" + name + "/"
-	pages, _ := filepath.Glob("docs/*.md") // a good pattern
-	linked, _ := filepath.Glob("docs/*/*")
-	for _, page := range append(append(pages, linked...), "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md") {
+	pages, err := output("git", "ls-files", "docs", "*.md") // the manual, and the pages beside the code that it links to
+	if err != nil {
+		return err
+	}
+	for _, page := range strings.Split(pages, "\n") {
 		r.shared = append(r.shared, file{page, docs + page, 0o644})
 	}
 	for _, program := range programs {

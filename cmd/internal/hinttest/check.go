@@ -26,7 +26,7 @@ var (
 	argument = regexp.MustCompile(`^(\[?[A-Z][A-Z_]+|[A-Z]$|[%{'"#-]|n?\d|n%)`)
 	shellEnd = regexp.MustCompile(`^(\||&|\d?>|<|# |#$|\\$)`)
 	bareFlag = regexp.MustCompile(`(?:^|[\s(\[])--([a-z][a-z-]*)`)
-	page     = regexp.MustCompile(`docs/[\w/-]+\.md`)
+	page     = regexp.MustCompile(`\w+/[\w/-]+\.md`)
 
 	// prose has the words that follow the name of a program, or of a group of commands, in a sentence.
 	prose = strings.Fields("alone and as asks command does has here is keeps move on or prints running runs says shows that to with")

@@ -38,7 +38,8 @@ type Text struct {
 func Texts(t testing.TB, top string) (texts []Text) {
 	t.Helper()
 	tree := os.DirFS(top)
-	for _, root := range []string{"README.md", "docs", "cmd/parley", "cmd/parleyd", "core", "realnet"} {
+	for _, root := range []string{"README.md", "docs", "cmd/parley", "cmd/parleyd", "core", "realnet",
+		"cmd/parleystorm/README.md", "linearizability/README.md", "sim/README.md", "sim/docs"} {
 		err := fs.WalkDir(tree, root, func(path string, e fs.DirEntry, err error) error {
 			code := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && !strings.HasSuffix(path, ".pb.go")
 			switch {

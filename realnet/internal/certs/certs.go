@@ -1,5 +1,5 @@
 // Package certs gets and renews the certificates of a cluster's domain by ACME, answers the CA's challenges, and checks the DNS
-// records. Who orders, and when, is decided in core/chat/certificate.go. docs/operating/domain.md is the manual.
+// records. Who orders, and when, is decided in core/chat/certificate.go. docs/operating/https.md is the manual.
 package certs
 
 import (

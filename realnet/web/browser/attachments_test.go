@@ -364,7 +364,7 @@ func (p *tab) choosePhoto(blob string) {
 	})()`)
 }
 
-// With -shots, this takes the picture of docs/using/files.md.
+// With -shots, this takes the picture of docs/using/messages.md.
 func TestLooksOfFiles(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startSharing(t, 1)

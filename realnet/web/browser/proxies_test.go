@@ -22,7 +22,7 @@ import (
 
 var proxyPrograms = flag.String("proxies", "nginx,caddy,haproxy,traefik", "the `programs` on PATH that the tests of proxies run")
 
-// behindProxy has the flags of docs/operating/proxies.md.
+// behindProxy has the flags of docs/operating/https.md.
 var behindProxy = layout{"proxy", "https://" + proxyName, func(_ string, node int) []string {
 	return []string{"--web", fmt.Sprintf("10.0.0.%d:8056", node), "--web-proxy", "10.0.0.9", "--web-url", "https://" + proxyName}
 }}

@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Reactions, pins and threads, by docs/programming/conversation-rules.md. The model works out each activity from the commands alone, so it notices
+// Reactions, pins and threads, by core/chat/rules/conversations.md. The model works out each activity from the commands alone, so it notices
 // when a leader gives an entry an outdated one as evidence.
 
 // Emoji are those that workloads draw. The model takes no other text for one. The first two are the same reaction.

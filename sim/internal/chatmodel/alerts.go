@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Which messages notify whom, by docs/programming/notification-rules.md. The checker "notifications" holds what servers send to that.
+// Which messages notify whom, by core/chat/rules/notifications.md. The checker "notifications" holds what servers send to that.
 
 // How many alerts an account keeps for one conversation or thread, and in all.
 const keptInPlace, keptAlerts = 16, 256

@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Names of rooms, renames, unarchiving and shared histories, by docs/programming/conversation-rules.md.
+// Names of rooms, renames, unarchiving and shared histories, by core/chat/rules/conversations.md.
 
 const (
 	maxOldNames  = 20

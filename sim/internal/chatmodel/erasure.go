@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Retention, deleted rooms, erased accounts and the leader's sweeps, by docs/programming/erasure-rules.md. The model keeps every text, so that the
+// Retention, deleted rooms, erased accounts and the leader's sweeps, by core/chat/rules/erasure.md. The model keeps every text, so that the
 // checker "erasure" can look for those that must be gone.
 
 // Erased is the number up to which the conversation's messages are erased at a position.

@@ -13,7 +13,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The rows of files, and who may name and read them, by docs/using/files.md. The checker "files" has the rules about their bytes.
+// The rows of files, and who may name and read them, by docs/using/messages.md. The checker "files" has the rules about their bytes.
 
 // File is a file from its reservation on.
 type File struct {

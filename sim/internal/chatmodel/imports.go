@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Imports, by docs/programming/import-rules.md. The model has the refusals that an importer can meet while people chat, and not those of a command
+// Imports, by core/chat/rules/imports.md. The model has the refusals that an importer can meet while people chat, and not those of a command
 // whose fields do not fit together.
 
 // CustomEmoji is the one that workspaces have. People can give it only where somebody has.

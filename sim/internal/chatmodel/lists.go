@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The lists of mentions, followed threads, pins and files, by docs/programming/conversation-rules.md and files.md.
+// The lists of mentions, followed threads, pins and files, by core/chat/rules/conversations.md and docs/using/messages.md.
 
 // listed is a message in a list. The highest place comes first.
 type listed struct {

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Removing and reporting messages, and the record of actions, by docs/programming/erasure-rules.md.
+// Removing and reporting messages, and the record of actions, by core/chat/rules/erasure.md.
 
 // report is one person's, until it is closed.
 type report struct {

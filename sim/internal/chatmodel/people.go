@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Profiles, guests and groups, by docs/programming/conversation-rules.md.
+// Profiles, guests and groups, by core/chat/rules/conversations.md.
 
 type profile struct{ displayName, title, status string }
 

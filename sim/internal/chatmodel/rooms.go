@@ -188,7 +188,7 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	return m.changeMember(v, by, user, c)
 }
 
-// refuseChange has the order of docs/programming/room-rules.md. An outsider cannot tell a private room from none.
+// refuseChange has the order of core/chat/rules/rooms.md. An outsider cannot tell a private room from none.
 func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
 	if v == nil || v.archived.now() && op != chat.LeaveRoom {
 		return chat.NoSuchRoom

@@ -12,7 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The cluster's key, subscriptions, and what accounts choose, by docs/programming/notification-rules.md. alerts.go has the messages that notify.
+// The cluster's key, subscriptions, and what accounts choose, by core/chat/rules/notifications.md. alerts.go has the messages that notify.
 
 // webPush is what the cluster has of notifications, beside its settings.
 type webPush struct {

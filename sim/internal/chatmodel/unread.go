@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What docs/programming/room-rules.md says that a read mark keeps.
+// What core/chat/rules/rooms.md says that a read mark keeps.
 const (
 	keptOwn      = 32
 	keptMentions = 128 // from level Teams on; below, keptOwn

@@ -7,7 +7,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The rules of docs/operating/warnings.md.
+// The rules of docs/operating/monitoring.md.
 
 const warningRoom = "#parley"
 

@@ -14,7 +14,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "files" has the rules of docs/internals/file-safety.md. This file looks at the bytes:
+// The checker "files" has the rules of core/replica/file-safety.md. This file looks at the bytes:
 //
 //   - A majority of the voters has synced each stored file, in every committed configuration, or a bucket has it. A copy that a fault
 //     has destroyed counts, and no other excuse does.

@@ -44,7 +44,7 @@ const (
 	testNotified     plan.Mark = "test notification accepted"
 )
 
-// What docs/programming/notification-rules.md promises. The numbers are not taken from core, where they could be wrong.
+// What core/chat/rules/notifications.md promises. The numbers are not taken from core, where they could be wrong.
 const (
 	alertsKept   = 7 * Day
 	mostSingle   = 3  // conversations that get a notification each …

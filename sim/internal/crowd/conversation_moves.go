@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The single commands and queries of docs/programming/conversation-rules.md.
+// The single commands and queries of core/chat/rules/conversations.md.
 
 // converses says that the crowd tries these rules, and that their feature level is in force.
 func (c *crowd) converses() bool { return c.conversational && c.model.Level() >= chat.Teams }

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// tellConversationStory is tellStory for the rules of docs/programming/conversation-rules.md.
+// tellConversationStory is tellStory for the rules of core/chat/rules/conversations.md.
 func (c *crowd) tellConversationStory() {
 	if len(c.untoldConversation) == 0 {
 		c.untoldConversation = []func(){c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.guest, c.group, c.renamed}

@@ -68,8 +68,8 @@ type crowd struct {
 
 // Interests are the rules on which a crowd spends most of its commands.
 type Interests struct {
-	Conversation bool // docs/programming/conversation-rules.md
-	Erasure      bool // docs/programming/erasure-rules.md
+	Conversation bool // core/chat/rules/conversations.md
+	Erasure      bool // core/chat/rules/erasure.md
 }
 
 // Run lets a crowd give about so many commands.

@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The commands, queries and stories of docs/programming/erasure-rules.md.
+// The commands, queries and stories of core/chat/rules/erasure.md.
 
 // erases says that the crowd tries these rules, and that their feature level is in force.
 func (c *crowd) erases() bool { return c.erasing && c.model.Level() >= chat.Teams }

@@ -180,7 +180,7 @@ func (c *Checker) read(name string, in io.Reader, size int64) (*lin.History, err
 	switch {
 	case errors.As(err, &format):
 		return nil, &problem.Error{Exit: exit.Data, Text: fmt.Sprintf("%s is no history: %v", name, format),
-			Hint: "docs/programming/linearizability.md has the format"}
+			Hint: "linearizability/README.md has the format"}
 	case err != nil:
 		return nil, &problem.Error{Exit: exit.NoInput, Text: fmt.Sprintf("%s: %s", name, problem.Cause(err))}
 	}

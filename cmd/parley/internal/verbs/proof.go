@@ -16,7 +16,7 @@ func checkCommand(a *app.App) *cobra.Command {
 		Long: `Decide whether each history is linearizable: whether one correct server, doing one thing at a time, could
 have given these answers. If not, say why. - is standard input. A history holds everything that the clients of a cluster did
 since it was empty (parley --record, parleybench --record, the simulator): see
-docs/programming/linearizability.md. If several recorded, --join makes one history of their files first.
+linearizability/README.md. If several recorded, --join makes one history of their files first.
 
 There are two methods. --certificate checks the order given by the log positions in the servers' answers.
 --search looks for any order, and ignores the positions. With neither flag, the positions are tried first,
