@@ -82,16 +82,14 @@ func brokenLinks(page, text string) (broken []string) {
 	return broken
 }
 
-// unlistedPages lists the pages under docs that the text of the index has no link to. A link to docs/adr stands for all decisions.
+// unlistedPages lists the pages under docs that the text of the index has no link to.
 func unlistedPages(t *testing.T, index string) (unlisted []string) {
 	listed := map[string]bool{indexPage: true}
 	for _, l := range linksIn(indexPage, index) {
 		listed[l.path] = true
 	}
 	err := filepath.WalkDir("docs", func(path string, _ fs.DirEntry, err error) error {
-		dir := filepath.Dir(path)
-		isListed := listed[path] || filepath.Base(dir) == "adr" && listed[dir]
-		if filepath.Ext(path) == ".md" && !isListed {
+		if filepath.Ext(path) == ".md" && !listed[path] {
 			unlisted = append(unlisted, filepath.ToSlash(path))
 		}
 		return err
