@@ -82,11 +82,16 @@ func brokenLinks(page, text string) (broken []string) {
 	return broken
 }
 
-// unlistedPages lists the pages under docs that the text of the index has no link to.
+// unlistedPages lists the pages under docs that the text of the index has no link to. A signpost needs none.
 func unlistedPages(t *testing.T, index string) (unlisted []string) {
 	listed := map[string]bool{indexPage: true}
 	for _, l := range linksIn(indexPage, index) {
 		listed[l.path] = true
+	}
+	for _, p := range printedPaths {
+		if p.printed != p.page {
+			listed[filepath.FromSlash(p.printed)] = true
+		}
 	}
 	err := filepath.WalkDir("docs", func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".md" && !listed[path] {
@@ -125,5 +130,57 @@ func TestDocsLinksResolve(t *testing.T) {
 	planted := brokenLinks("README.md", `[a](#parley) [b](#none) [c](none.md) <img src="none.png">`)
 	if want := []string{"#none", "none.md", "none.png"}; !slices.Equal(planted, want) {
 		t.Errorf("of the planted links %q, found %q", want, planted)
+	}
+}
+
+// printedPath is a path that a release prints, and the page and section that answer its reader. If the page has moved, a signpost at
+// the printed path links to it.
+type printedPath struct{ printed, page, anchor string }
+
+// printedPaths are those in the hints, help texts and packaged files of 0.1, 0.2 and 0.3. This finds those of a further release:
+//
+//	git grep -n '[a-z]/.*\.md' COMMIT -- ':!*.md' ':!*_test.go' | grep -v '// '
+var printedPaths = []printedPath{
+	{"docs/linearizability.md", "linearizability/README.md", "format"},
+	{"docs/mutants.md", "docs/internals/mutants.md", "method"},
+	{"docs/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
+	{"docs/recovery.md", "docs/operating/recovery.md", "restoring"},
+	{"docs/security.md", "docs/operating/security.md", "a-lost-key"},
+	{"docs/programming/linearizability.md", "linearizability/README.md", "format"},
+	{"docs/internals/storm.md", "cmd/parleystorm/README.md", "what-fails-it"},
+	{"docs/internals/mutants.md", "docs/internals/mutants.md", "method"},
+	{"docs/internals/simulator.md", "docs/internals/simulator.md", "reading-a-failure"},
+	{"docs/operating/containers.md", "docs/operating/containers.md", "one-server-on-each-machine"},
+	{"docs/operating/erasure.md", "docs/operating/erasure.md", "seeing-that-it-is-done"},
+	{"docs/operating/erasure.md", "docs/operating/erasure.md", "what-remains"},
+	{"docs/operating/import.md", "docs/operating/import.md", "running-it-again"},
+	{"docs/operating/recovery.md", "docs/operating/recovery.md", "restoring"},
+	{"docs/operating/recovery.md", "docs/operating/recovery.md", "a-cluster-that-went-back-in-time"},
+	{"docs/operating/security.md", "docs/operating/security.md", "a-lost-key"},
+	{"docs/operating/web-push.md", "docs/operating/web-push.md", "what-servers-must-reach"},
+	{"docs/tutorial.md", "docs/tutorial.md", "what-you-need"},
+}
+
+func (p printedPath) leadsToAnswer() bool {
+	text, _ := os.ReadFile(p.printed) // a missing signpost has no links
+	isLinked := slices.ContainsFunc(linksIn(p.printed, string(text)), func(l link) bool { return filepath.ToSlash(l.path) == p.page })
+	return (p.printed == p.page || isLinked) && hasAnchor(p.page, p.anchor)
+}
+
+// Each path that a released program prints still leads to the answer.
+func TestDocsAnswerAtPathsThatReleasesPrint(t *testing.T) {
+	for _, p := range printedPaths {
+		if !p.leadsToAnswer() {
+			t.Errorf("a release prints %s, which does not lead to %s#%s", p.printed, p.page, p.anchor)
+		}
+	}
+	for name, planted := range map[string]printedPath{
+		"a missing signpost":         {"docs/none.md", "README.md", "parley"},
+		"a signpost to another page": {"docs/security.md", "README.md", "parley"},
+		"a missing section":          {"README.md", "README.md", "none"},
+	} {
+		if planted.leadsToAnswer() {
+			t.Errorf("%s goes unnoticed", name)
+		}
 	}
 }

@@ -1,5 +1,19 @@
 // Package certs gets and renews the certificates of a cluster's domain by ACME, answers the CA's challenges, and checks the DNS
 // records. Who orders, and when, is decided in core/chat/certificate.go. docs/operating/https.md is the manual.
+//
+// The next order for a name follows:
+//
+//   - after a success, when two thirds of the certificate's life have passed;
+//   - if the CA did not answer, after 5 s, and then after pauses that double up to 5 minutes;
+//   - after a refusal or a failed validation, after 15 s, then after 2, 10 and 50 minutes, then after 1, 2 and 4 hours, or at once
+//     when the name's records change or a server comes back;
+//   - after a rate limit, when the CA says.
+//
+// The servers ask for at most five validations of a name in an hour, because Let's Encrypt allows five failures. The cluster stores
+// these pauses, so a restart or a change of leader does not shorten them.
+//
+// A long pause could outlast a short-lived certificate. So a pause is at most a twentieth of the certificate's life. Once the
+// certificate has expired, the pause may grow to half of the time since then. A pause that the CA asks for always holds.
 package certs
 
 import (
