@@ -67,6 +67,7 @@ var rooms = []room{
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
+	{name: "core/watch", ours: machines, std: coreStd},
 	// A contract for stores, run by their tests: it needs testing, and goroutines to test with.
 	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
 		std: coreStd + " math sync sync/atomic testing", tests: rapid},
@@ -84,7 +85,7 @@ var rooms = []room{
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("disk"), std: simStd},
-	{name: "sim/internal/world", ours: ofSim("restores timing describe disk view coverage tape crowd chatmodel check result") + judge, std: simStd, tests: inSim("workload simtest")},
+	{name: "sim/internal/world", ours: ofSim("restores timing describe disk view coverage tape crowd chatmodel check result") + "core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
@@ -135,7 +136,7 @@ var rooms = []room{
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
-	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " realnet/trust realnet/wire",
+	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +

@@ -269,7 +269,9 @@ func (c *Client) Stopped() string {
 }
 
 // Pos is the highest position this client has seen.
-func (c *Client) Pos() replica.Pos { return inspect(c, func(c *Client) replica.Pos { return c.pos }) }
+func (c *Client) Pos() replica.Pos {
+	return inspect(c, func(c *Client) replica.Pos { return c.watcher.Pos() })
+}
 
 // Members gives the addresses of the cluster's servers, as the last one that greeted knows them. None: no server has yet.
 func (c *Client) Members() []string {

@@ -443,7 +443,7 @@ func TestClientsShareAStream(t *testing.T) {
 	if n := pool.Connections(); n != 3 {
 		t.Errorf("%d connections for 7 clients, three on each", n)
 	}
-	stays, goes := watch(t, clients[0], WatchFrom{}), watch(t, clients[1], WatchFrom{After: 5})
+	stays, goes := mustWatch(t, clients[0], WatchFrom{}), mustWatch(t, clients[1], WatchFrom{After: 5})
 	wantEvents(t, stays, 1, 7)
 	wantEvents(t, goes, 6, 7)
 	silence := func(_ int, c *replica.Call) fakeFault {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/watch"
 	"parley/realnet/wire"
 )
 
@@ -83,7 +84,7 @@ func (t *trunk) demand(now time.Duration) demand {
 		for _, f := range l.client.feeds {
 			switch {
 			case !f.uses(l):
-			case f.granted:
+			case f.subscription().Granted:
 				return following
 			default:
 				d = attaching
@@ -93,7 +94,10 @@ func (t *trunk) demand(now time.Duration) demand {
 	return d
 }
 
-func (f *Feed) uses(l *clientLink) bool { return f.server == l.server && f.sub != 0 }
+func (f *Feed) uses(l *clientLink) bool {
+	s := f.subscription()
+	return s.Server == l.server && s.Sub != 0
+}
 
 // probeAnswered takes the reply to a probe. A server that is current says that it does not know the device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
@@ -104,28 +108,19 @@ func (t *trunk) probeAnswered(r *wire.Reply) {
 
 // failOver moves the feeds on the link of a suspect server to one that is known to be current, if there is one yet.
 func (c *Client) failOver(l *clientLink, now time.Duration) {
-	feeds := slices.DeleteFunc(slices.Clone(c.feeds), func(f *Feed) bool { return !f.uses(l) })
-	if len(feeds) == 0 {
+	if !slices.ContainsFunc(c.feeds, func(f *Feed) bool { return f.uses(l) }) {
 		return
 	}
 	address := c.currentServer(l, now)
 	if address == "" {
 		return
 	}
-	for _, f := range feeds {
-		f.leave("server silent")
-	}
 	if slices.Contains(c.spare, address) { // the first spare server gets the link's place
 		c.spare = slices.Insert(without(c.spare, address), 0, address)
 	}
 	lost := c.machine.Server() == l.server
-	c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent)) // so commands leave, too
-	for _, f := range feeds {
-		if !f.ended && f.sub == 0 {
-			f.server = max(c.placeOf(address), 0)
-			f.attach()
-		}
-	}
+	c.closeLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent)) // so commands leave, too
+	c.stepFeeds(watch.Move{From: l.server, To: max(c.placeOf(address), 0)})
 	if lost { // people are told of the loss, and only an answer tells them that it is over
 		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})
 	}
@@ -152,7 +147,7 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	for _, t := range others {
 		p := &t.probing
 		p.wantedUntil = now + probeEvery
-		if p.replaces(now, &l.trunk.probing.prober) && !c.outdated(t.hello.GetEpoch()) {
+		if p.replaces(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
 		if p.wakeAt == 0 || p.sentAt == 0 && p.nextAt <= now {

@@ -30,7 +30,7 @@ func TestFeedLeavesSilentServer(t *testing.T) {
 	cluster := newFakeCluster(t, 3)
 	var feeds []*Feed
 	for _, given := range []int{1, 3} {
-		feeds = append(feeds, watch(t, newTestClient(t, Config{Servers: cluster.addresses()[:given], Device: session.DeviceID{0, 1}}), WatchFrom{}))
+		feeds = append(feeds, mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses()[:given], Device: session.DeviceID{0, 1}}), WatchFrom{}))
 	}
 	cluster.hang(0)
 	cluster.say("1", "2")
@@ -60,7 +60,7 @@ func TestFeedStaysIfAllAreSilent(t *testing.T) {
 	})
 	var feeds []*Feed
 	for i := range byte(20) {
-		feeds = append(feeds, watch(t, newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 1, i}, Pool: pool,
+		feeds = append(feeds, mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 1, i}, Pool: pool,
 			Record: func(o Observation) {
 				if o.Kind == FeedClosed {
 					closed.Add(1)
@@ -82,7 +82,7 @@ func TestFeedStaysIfAllAreSilent(t *testing.T) {
 // The prober learns of bytes, not only of whole frames.
 func TestTrunkCountsBytes(t *testing.T) {
 	c := newTestClient(t, Config{Servers: newFakeCluster(t, 1).addresses()})
-	watch(t, c, WatchFrom{})
+	mustWatch(t, c, WatchFrom{})
 	if inspect(c, func(c *Client) uint64 { return c.servers[0].link.trunk.received.Bytes() }) == 0 {
 		t.Error("no byte was counted")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,12 +12,9 @@ import (
 	"parley/core/feed"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 	"parley/realnet/wire"
 )
-
-// attachPatience is how long a server may take to grant a feed before another is asked. A silent server
-// is left much sooner (failover.go), so this may be long enough for any line.
-const attachPatience = 10 * time.Second
 
 // WatchFrom says where a feed begins.
 type WatchFrom struct {
@@ -98,7 +96,7 @@ func WhyText(why replica.Why, by string) string {
 // keeps sending only as long as events are acknowledged.
 type Feed struct {
 	client *Client
-	id     uint64 // for recorders
+	name   uint64 // in the client's watch.Machine, which makes all decisions
 	take   func(replica.Push)
 
 	mu     sync.Mutex // of what a reader and the owner share
@@ -109,35 +107,18 @@ type Feed struct {
 	bell   chan struct{}  // rung when one of these changes; one reader
 
 	// What follows belongs to the owner.
-	from     WatchFrom
-	reader   feed.Reader
-	skips    feed.Skips
-	server   int
-	sub      uint64 // 0: not attached nor asking; on the link of server
-	granted  bool
-	everAt   bool // granted once: reader stands where the feed does
-	acked    replica.Ack
-	waiting  waitingAck
-	tries    int
-	deadline time.Duration // ask elsewhere then; 0: never
-	ended    bool
-
-	pos     replica.Pos // the highest seen, in the epoch of reader
-	crossed bool        // it has followed a restore
+	id      uint64 // of its stay at one server, for recorders
+	waiting waitingAck
 }
 
-// The things that happen to a feed.
+// The things that a reader does to its feed.
 type (
-	feedStarted struct{ feed *Feed }
+	feedStarted struct {
+		feed *Feed
+		from WatchFrom
+	}
 	feedStopped struct{ feed *Feed }
-	feedAcked   struct {
-		feed *Feed
-		ack  replica.Ack
-	}
-	feedSettling struct {
-		feed *Feed
-		n    uint64
-	}
+	feedAcked   watch.Ack
 )
 
 // Watch attaches to the device's feed, on any server that is up to it, and stays attached. It
@@ -153,8 +134,9 @@ func (c *Client) WatchFunc(ctx context.Context, from WatchFrom, take func(replic
 }
 
 func (c *Client) watch(ctx context.Context, from WatchFrom, take func(replica.Push)) (*Feed, error) {
-	f := &Feed{client: c, id: feedIDs.Add(1), from: from, take: take, bell: make(chan struct{}, 1)}
-	c.owner.post(c, feedStarted{f})
+	id := feedIDs.Add(1)
+	f := &Feed{client: c, name: id, id: id, take: take, bell: make(chan struct{}, 1)}
+	c.owner.post(c, feedStarted{f, from})
 	for {
 		f.mu.Lock()
 		granted, err := f.first.Sub != 0, f.err
@@ -216,7 +198,7 @@ func (f *Feed) Attached() replica.Attached {
 
 // Ack says that everything up to event n is stored here, and the messages that marks name.
 func (f *Feed) Ack(n uint64, marks ...chat.Mark) {
-	f.client.owner.post(f.client, feedAcked{f, replica.Ack{N: n, Marks: marks}})
+	f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Marks: marks})
 }
 
 // Settle waits until the cluster has decided that this device has everything up to event n: then there is room in its queue,
@@ -226,7 +208,7 @@ func (f *Feed) Settle(ctx context.Context, n uint64) error {
 	var said time.Time
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		if time.Since(said) >= again {
-			f.client.owner.post(f.client, feedSettling{f, n})
+			f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Now: true})
 			said = time.Now()
 		}
 		reply, err := f.client.Ask(ctx, replica.Whoami{}, false)
@@ -263,170 +245,91 @@ func (e feedStarted) happen(c *Client) {
 		return
 	}
 	c.feeds = append(c.feeds, f)
-	f.reader.Cursor = f.from.After
-	if !f.from.Cursor { // a skipped event must not acknowledge those before the beginning
-		f.skips.Shown(f.from.After)
-		f.anchor = f.from.Anchor // nobody else has the feed yet
-	}
-	f.server = c.feedServer()
-	if f.pos.Epoch = f.from.Epoch; c.cfg.FollowRestore && c.outdated(f.pos.Epoch) {
-		f.cross(c.pos)
-		return
-	}
-	f.attach()
+	c.stepFeeds(watch.Start{Feed: f.name, From: watch.From(e.from), Server: c.feedServer()})
 }
 
-func (e feedStopped) happen(c *Client) {
-	f := e.feed
-	if f.ended {
-		return
-	}
-	if l := c.servers[f.server].link; l != nil && f.sub != 0 {
-		l.detach(f.sub)
-	}
-	f.end(context.Canceled)
-}
+func (e feedStopped) happen(*Client) { e.feed.stop(context.Canceled) }
 
-func (e feedAcked) happen(*Client) {
-	f := e.feed
-	if f.ended || f.ofOlderEpoch(e.ack.N) {
-		return
-	}
-	f.acked.Marks = mergeMarks(f.acked.Marks, e.ack.Marks)
-	f.acknowledge(f.skips.Extend(e.ack.N))
-}
-
-// acknowledge notes that everything up to event n is stored or skipped, and tells the server.
-func (f *Feed) acknowledge(n uint64) {
-	f.acked.N = max(f.acked.N, n)
-	f.client.record(Observation{Kind: Acked, Feed: f.id, N: n})
-	if f.granted {
-		f.sendAck()
+func (e feedAcked) happen(c *Client) {
+	if !c.dead {
+		c.stepFeeds(watch.Ack(e))
 	}
 }
 
-func (e feedSettling) happen(*Client) {
-	f := e.feed
-	if f.ofOlderEpoch(e.n) {
-		return
-	}
-	f.acked.N, f.acked.Now = max(f.acked.N, f.skips.Extend(e.n)), true
-	if f.granted {
-		f.sendAck()
-	}
-	f.acked.Now = false
-}
-
-// mergeMarks keeps the highest mark of each conversation. There are few at a time.
-func mergeMarks(have, more []chat.Mark) []chat.Mark {
-next:
-	for _, m := range more {
-		for i := range have {
-			if have[i].Conversation == m.Conversation {
-				have[i].Seq = max(have[i].Seq, m.Seq)
-				continue next
-			}
-		}
-		have = append(have, m)
-	}
-	return have
-}
-
-// sendAck says what is stored. An acknowledgement that waits to be sent is replaced by the newer.
-func (f *Feed) sendAck() {
-	l := f.client.servers[f.server].link
-	if l == nil {
-		return
-	}
-	f.acked.Sub = f.sub
-	f.waiting = l.ack(wire.EncodeAck(&f.acked), f.waiting)
-}
-
-// attach asks f.server for the feed, from where the reader stands.
-func (f *Feed) attach() {
-	c := f.client
-	l := c.useLink(f.server)
-	c.subs++
-	f.sub, f.granted = l.name(c.subs), false
-	f.deadline = clock() + attachPatience
-	if !c.cfg.FollowRestore || f.pos.Epoch == 0 || f.pos.Epoch == c.pos.Epoch && f.pos.Index < c.pos.Index {
-		f.pos = c.pos
-	}
-	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos,
-		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Anchor: f.shownAnchor(), Live: f.from.Live}
-	if f.from.Cursor && !f.everAt {
-		a.FromCursor, a.After = true, 0
-	}
-	l.attach(wire.EncodeAttach(&a, c.cfg.Secret))
+// stepFeeds steps the machine of the feeds, and does what it asks. The caller sees to PassOver and Crossed, which cause further steps.
+func (c *Client) stepFeeds(in watch.Input) *watch.Output {
+	out := &c.watchOut
+	c.watcher.Step(clock(), in, out)
 	c.owner.touch(c) // another deadline
-}
-
-// attached is the server's consent. The first one says where the feed begins.
-func (f *Feed) attached(a replica.Attached) {
-	c := f.client
-	c.saw(a.Pos)
-	f.pos = a.Pos
-	f.anchorAt(a.Pos, a.Check)
-	if !f.everAt && f.from.Cursor {
-		f.reader.Cursor = a.After
-	}
-	if a.After > f.reader.Cursor {
-		f.end(&GapError{Want: f.reader.Cursor + 1, Got: a.After + 1})
-		return
-	}
-	f.granted, f.tries, f.deadline = true, 0, 0
-	c.record(Observation{Kind: FeedOpened, Feed: f.id, After: a.After, Server: c.servers[f.server].address})
-	if f.everAt && f.from.Reads {
-		f.hand(replica.Push{Pos: a.Pos, Read: &chat.Summary{}})
-	}
-	if f.everAt && f.from.Live {
-		f.hand(replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true})
-	}
-	if !f.everAt {
-		f.everAt = true
-		f.mu.Lock()
-		f.first = a
-		f.mu.Unlock()
-		f.ring()
-	}
-	if f.acked.N > 0 {
-		f.sendAck() // the last one may have been lost with the last server
-	}
-}
-
-// push is an event: new, or seen before on another server. An unknown push that is no event has the number 0, and is never new.
-func (f *Feed) push(p replica.Push) {
-	if !p.IsEvent() {
-		f.client.saw(p.Pos)
-		f.hand(p)
-		return
-	}
-	fresh, err := f.reader.Take(p.Event.N)
-	switch {
-	case err != nil:
-		f.detach()
-		f.end(err)
-	case fresh:
-		f.client.saw(p.Pos)
-		f.pos.Index = max(f.pos.Index, p.Pos.Index)
-		f.anchorAt(p.Pos, p.Check)
-		if f.client.cfg.Record != nil { // only then is the push copied to the heap
-			f.client.record(Observation{Kind: Pushed, Feed: f.id, N: p.Event.N, Push: new(p)})
+	for _, d := range out.Detaches {
+		if l := c.servers[d.Conn].link; l != nil && !l.closed {
+			l.detach(l.name(d.Sub))
 		}
-		f.pass(p)
 	}
+	for _, a := range out.Attaches {
+		l := c.useLink(int(a.Conn))
+		a.Sub, a.Device = l.name(a.Sub), c.cfg.Device
+		l.attach(wire.EncodeAttach(&a, c.cfg.Secret))
+	}
+	for _, a := range out.Acks {
+		l := c.servers[a.Conn].link
+		a.Sub = l.name(a.Sub)
+		f := c.feed(l, a.Sub)
+		f.waiting = l.ack(wire.EncodeAck(&a), f.waiting)
+	}
+	for i := range out.Notes {
+		n := &out.Notes[i]
+		c.feeds[slices.IndexFunc(c.feeds, func(f *Feed) bool { return f.name == n.Feed })].note(n)
+	}
+	if out.Read {
+		c.Start(Request{Query: replica.Whoami{}})
+	}
+	return out
 }
 
-// pass gives a new event to the reader, or skips it: see WatchFrom.Level.
-func (f *Feed) pass(p replica.Push) {
-	if p.Event.Kind != 0 || f.from.Level != 0 {
-		f.skips.Shown(p.Event.N)
-		f.hand(p)
-		return
+func (f *Feed) subscription() watch.Subscription { return f.client.watcher.Subscription(f.name) }
+
+// note passes the machine's news on to the reader and the recorder.
+func (f *Feed) note(n *watch.Note) {
+	c := f.client
+	if n.Anchor != f.anchor {
+		f.mu.Lock()
+		f.anchor = n.Anchor
+		f.mu.Unlock()
 	}
-	f.skips.Skipped(p.Event.N)
-	if n := f.skips.Extend(f.acked.N); n > f.acked.N {
-		f.acknowledge(n)
+	switch server := c.servers[n.Server].address; n.Kind {
+	case watch.Began, watch.Resumed:
+		c.record(Observation{Kind: FeedOpened, Feed: f.id, After: n.Attached.After, Server: server})
+		if n.Kind == watch.Began {
+			f.mu.Lock()
+			f.first = *n.Attached
+			f.mu.Unlock()
+			f.ring()
+		}
+	case watch.Delivered, watch.Skipped:
+		if c.cfg.Record != nil && n.Push.IsEvent() { // only then is the push copied to the heap
+			c.record(Observation{Kind: Pushed, Feed: f.id, N: n.Push.Event.N, Push: new(n.Push)})
+		}
+		if n.Kind == watch.Delivered {
+			f.hand(n.Push)
+		}
+	case watch.Acked:
+		c.record(Observation{Kind: Acked, Feed: f.id, N: n.N})
+	case watch.Limited:
+		c.tell(Note{Kind: FeedRefused, Server: server, Cause: &LimitError{server, n.Closing.By}})
+	case watch.Left:
+		c.record(Observation{Kind: FeedClosed, Feed: f.id, Why: n.Why})
+		f.id = feedIDs.Add(1)
+	case watch.Ended:
+		cl := n.Closing
+		if cl == nil {
+			f.end(n.Gap)
+			return
+		}
+		if cl.WentBack {
+			c.tell(Note{Kind: WentBack})
+		}
+		f.end(&FeedEndedError{Why: cl.Why, By: cl.By, Pos: cl.Pos, WentBack: cl.WentBack})
 	}
 }
 
@@ -442,79 +345,16 @@ func (f *Feed) hand(p replica.Push) {
 	f.ring()
 }
 
-// closing is the server's end of it.
-func (f *Feed) closing(cl replica.Closing) {
-	f.sub, f.granted = 0, false
-	if cl.WentBack {
-		f.wentBack(cl)
-		return
+// stop ends a feed from this side.
+func (f *Feed) stop(err error) {
+	if c := f.client; slices.Contains(c.feeds, f) {
+		c.stepFeeds(watch.Stop{Feed: f.name})
+		f.end(err)
 	}
-	if f.otherEpoch(cl) {
-		return
-	}
-	if cl.Why != replica.Resume {
-		f.client.saw(cl.Pos)
-		f.end(&FeedEndedError{Why: cl.Why, By: cl.By, Pos: cl.Pos})
-		return
-	}
-	if server := f.client.servers[f.server].address; cl.By != "" {
-		f.client.tell(Note{Kind: FeedRefused, Server: server, Cause: &LimitError{server, cl.By}})
-	}
-	f.elsewhere("resume")
-}
-
-// elsewhere asks the next server; after a round of all, only after a pause.
-func (f *Feed) elsewhere(why string) {
-	c := f.client
-	f.leave(why)
-	f.tries++
-	f.server = (f.server + 1) % len(c.servers)
-	if rounds := f.tries / len(c.servers); rounds > 0 {
-		f.deadline = clock() + backOff(rounds)
-		c.owner.touch(c) // so that tick attaches
-		return
-	}
-	f.attach()
-}
-
-// leave ends the feed's stretch on its server.
-func (f *Feed) leave(why string) {
-	f.detach()
-	f.client.record(Observation{Kind: FeedClosed, Feed: f.id, Why: why})
-	f.id = feedIDs.Add(1)
-}
-
-// backOff is how long to wait after so many rounds of all servers in vain.
-func backOff(rounds int) time.Duration {
-	return min(50*time.Millisecond<<min(rounds-1, 5), time.Second)
-}
-
-// detach leaves the server without a word if it is gone.
-func (f *Feed) detach() {
-	if l := f.client.servers[f.server].link; l != nil && f.sub != 0 {
-		l.detach(f.sub)
-	}
-	f.sub, f.granted = 0, false
-}
-
-// tick is the feed's deadline: a server that did not answer, or the end of a pause.
-func (f *Feed) tick(now time.Duration) {
-	if f.ended || f.deadline == 0 || now < f.deadline {
-		return
-	}
-	if f.sub != 0 {
-		f.elsewhere("no answer")
-		return
-	}
-	f.attach()
 }
 
 // end is the last thing that happens to a feed.
 func (f *Feed) end(err error) {
-	if f.ended {
-		return
-	}
-	f.ended, f.sub, f.granted, f.deadline = true, 0, false, 0
 	c := f.client
 	c.feeds = without(c.feeds, f)
 	why := err.Error()

@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 )
 
-func watch(t *testing.T, c *Client, from WatchFrom) *Feed {
+func mustWatch(t *testing.T, c *Client, from WatchFrom) *Feed {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -42,7 +42,7 @@ func wantEvents(t *testing.T, f *Feed, from, to uint64) {
 func TestLiveFeedSaysNotifyChangedAfterReconnect(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	cluster.say("1")
-	f := watch(t, newTestClient(t, Config{Servers: cluster.addresses()}), WatchFrom{Live: true})
+	f := mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses()}), WatchFrom{Live: true})
 	wantEvents(t, f, 1, 1)
 	cluster.closeFeeds(replica.Resume, "")
 	cluster.say("2")
@@ -57,10 +57,10 @@ func TestLiveFeedSaysNotifyChangedAfterReconnect(t *testing.T) {
 // A feed whose only server says "resume" attaches again after a pause, although nothing else wakes the client.
 func TestIdleFeedResumesAtItsOnlyServer(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
-	f := watch(t, newTestClient(t, Config{Servers: cluster.addresses()}), WatchFrom{})
+	f := mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses()}), WatchFrom{})
 	cluster.closeFeeds(replica.Resume, "")
 	cluster.say("1")
-	ctx, cancel := context.WithTimeout(t.Context(), attachPatience*3/4) // the timer of the first attach would wake it
+	ctx, cancel := context.WithTimeout(t.Context(), 7500*time.Millisecond) // after 10 s the timer of the first attach would wake it
 	defer cancel()
 	if _, err := f.Next(ctx); err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestFeedSurvives(t *testing.T) {
 	cluster := newFakeCluster(t, 3)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
 	cluster.say("1", "2", "3")
-	f := watch(t, c, WatchFrom{After: 1})
+	f := mustWatch(t, c, WatchFrom{After: 1})
 	if a := f.Attached(); a.UID != 7 || a.After != 1 {
 		t.Errorf("attached: %+v", a)
 	}
@@ -97,7 +97,7 @@ func TestFeedTwo(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
 	cluster.say("1", "2", "3")
-	a, b := watch(t, c, WatchFrom{}), watch(t, c, WatchFrom{After: 2})
+	a, b := mustWatch(t, c, WatchFrom{}), mustWatch(t, c, WatchFrom{After: 2})
 	wantEvents(t, a, 1, 3)
 	wantEvents(t, b, 3, 3)
 	a.Close()
@@ -112,7 +112,7 @@ func TestFeedTwo(t *testing.T) {
 func TestFeedGap(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
-	f := watch(t, c, WatchFrom{})
+	f := mustWatch(t, c, WatchFrom{})
 	cluster.say("1")
 	wantEvents(t, f, 1, 1)
 	cluster.mu.Lock()
@@ -131,7 +131,7 @@ func TestFeedGap(t *testing.T) {
 func TestFeedEnds(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
-	f := watch(t, c, WatchFrom{})
+	f := mustWatch(t, c, WatchFrom{})
 	cluster.closeFeeds(replica.TakenOver, "laptop")
 	_, err := f.Next(t.Context())
 	if end := (*FeedEndedError)(nil); !errors.As(err, &end) || end.Why != replica.TakenOver || end.By != "laptop" {

@@ -71,7 +71,7 @@ func wantAcked(t *testing.T, cluster *fakeCluster, c *Client, n uint64) {
 func TestUnknownEventIsSkipped(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
-	f := watch(t, c, WatchFrom{})
+	f := mustWatch(t, c, WatchFrom{})
 	cluster.sayUnknown()
 	wantAcked(t, cluster, c, 1)
 	cluster.say("2")
@@ -88,7 +88,7 @@ func TestSkippedEventAcknowledgesNothingBeforeTheBeginning(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
 	cluster.say("1", "2")
-	f := watch(t, c, WatchFrom{After: 2})
+	f := mustWatch(t, c, WatchFrom{After: 2})
 	cluster.sayUnknown()
 	wantAcked(t, cluster, c, 0)
 	f.Ack(2)
@@ -99,7 +99,7 @@ func TestSkippedEventAcknowledgesNothingBeforeTheBeginning(t *testing.T) {
 func TestReaderWithALevelGetsTheNumberOfAnUnknownEvent(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
-	f := watch(t, c, WatchFrom{Level: chat.NewestLevel})
+	f := mustWatch(t, c, WatchFrom{Level: chat.NewestLevel})
 	cluster.sayUnknown()
 	wantAcked(t, cluster, c, 0)
 	if p, err := f.Next(t.Context()); err != nil || p.Event != (chat.Event{N: 1}) || p.Message != nil {
@@ -114,7 +114,7 @@ func TestReaderWithALevelGetsTheNumberOfAnUnknownEvent(t *testing.T) {
 func TestUnknownReasonEndsItsFeedAlone(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	c := newTestClient(t, Config{Servers: cluster.addresses()})
-	f := watch(t, c, WatchFrom{})
+	f := mustWatch(t, c, WatchFrom{})
 	cluster.closeFeeds(200, "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -16,6 +16,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -81,7 +82,7 @@ func (l *clientLink) close() (unsent []uint64) {
 	l.closed = true
 	for _, f := range l.client.feeds {
 		if f.uses(l) {
-			l.detach(f.sub)
+			l.detach(l.name(f.subscription().Sub))
 		}
 	}
 	for _, w := range l.trunk.leave(l) {
@@ -218,9 +219,14 @@ func (c *Client) useLink(server int) *clientLink {
 	return s.link
 }
 
-// dropLink ends a link and tells all who used it. A place whose server is gone is for the next
-// that the cluster told of.
+// dropLink ends a link and tells all who used it.
 func (c *Client) dropLink(l *clientLink, err error) {
+	c.closeLink(l, err)
+	c.stepFeeds(watch.ServerDown{Server: l.server})
+}
+
+// closeLink is dropLink, but the caller tells the feeds. A place whose server is gone is for the next that the cluster told of.
+func (c *Client) closeLink(l *clientLink, err error) {
 	down := session.ServerDown{Server: l.server, Unsent: l.close()}
 	c.trouble = err
 	if !errors.Is(err, errRedirected) {
@@ -236,12 +242,6 @@ func (c *Client) dropLink(l *clientLink, err error) {
 	}
 	c.step(down)
 	c.left = ""
-	for i := len(c.feeds) - 1; i >= 0; i-- {
-		if f := c.feeds[i]; f.uses(l) {
-			f.sub, f.granted = 0, false
-			f.elsewhere("connection lost")
-		}
-	}
 }
 
 // greet learns who answers.
@@ -256,7 +256,7 @@ func (c *Client) greet(l *clientLink, h *wire.ServerHello) error {
 	c.servers[l.server].trouble = nil
 	delete(c.reach.failed, l.trunk.key.Address)
 	c.learnMembers(l, h)
-	if !c.outdated(h.GetEpoch()) {
+	if !c.watcher.Outdated(h.GetEpoch()) {
 		c.redials = 0
 		c.step(session.ServerUp{Server: l.server})
 	}
@@ -284,9 +284,7 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 		return err
 	}
 	r.ID = call.id
-	if r.Code != string(replica.WrongEpoch) || r.Pos.Epoch != c.pos.Epoch {
-		c.saw(r.Pos)
-	}
+	c.stepFeeds(watch.Saw{Pos: r.Pos, Code: r.Code})
 	c.reach.leader = address
 	c.reach.answered(&r)
 	in := session.Reply{
@@ -310,7 +308,7 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 	c.current = nil
 	switch {
 	case l.closed || len(l.sent) > 0: // an attempt without an answer would stay in doubt
-	case c.cfg.FollowRestore && r.Code == string(replica.WrongEpoch) && c.outdated(r.Pos.Epoch):
+	case c.cfg.FollowRestore && r.Code == string(replica.WrongEpoch) && c.watcher.Outdated(r.Pos.Epoch):
 		c.passOver(l)
 	case r.Code == string(replica.Unavailable) && len(c.spare) > 0: // it may be cut off, and the others well
 		c.dropLink(l, errRedirected)
@@ -358,7 +356,7 @@ var errRedirected = errors.New("the leader is elsewhere")
 // feed finds who holds a subscription on a link; nobody does if it was just ended.
 func (c *Client) feed(l *clientLink, sub uint64) *Feed {
 	for _, f := range c.feeds {
-		if f.server == l.server && f.sub == sub && sub != 0 {
+		if s := f.subscription(); s.Server == l.server && s.Sub != 0 && l.name(s.Sub) == sub {
 			return f
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 	"parley/realnet/wire"
 )
 
@@ -42,17 +43,14 @@ type clientState struct {
 	answers map[uint64][]byte // settled, not yet dropped from the outbox file: by number
 	opened  bool              // the device has used number 1
 	born    time.Time         // when this client was made
-	pos     replica.Pos
-	trouble error // the last one: with a connection, or the reason that a server gave
+	trouble error             // the last one: with a connection, or the reason that a server gave
 	reach   reach
 
-	// See rollback.go.
-	crossings uint64         // that the outbox has saved
-	lastFed   session.Anchor // of the feed that got something last …
-	storedFed session.Anchor // … and what the outbox had at first
+	watcher   *watch.Machine
+	watchOut  watch.Output
+	feeds     []*Feed        // those that watcher runs
+	storedFed session.Anchor // the anchor of the last feed, as the outbox had it at first
 
-	feeds []*Feed
-	subs  uint64
 	dirty bool // among the owner's
 	dead  bool
 }
@@ -94,11 +92,11 @@ func (c *Client) birth() error {
 	if err := c.load(c.cfg.Hold); err != nil {
 		return err
 	}
-	c.crossings = c.machine.History().Crossings
 	if box, ok := c.cfg.Store.(*OutboxFile); ok {
 		c.storedFed = box.lastFed()
-		c.lastFed = c.storedFed
 	}
+	c.watcher = watch.New(watch.Config{Servers: len(c.servers), FollowRestore: c.cfg.FollowRestore, LastFed: c.storedFed,
+		Session: func() *session.Client { return c.machine }})
 	return nil
 }
 
@@ -192,9 +190,7 @@ func (c *Client) tick(now time.Duration) {
 	if at := c.machine.Deadline(); at <= now {
 		c.step(session.Tick{})
 	}
-	for i := len(c.feeds) - 1; i >= 0; i-- { // a feed may end while it is ticked
-		c.feeds[i].tick(now)
-	}
+	c.stepFeeds(watch.Tick{})
 }
 
 // deadline is when tick is next worth calling, 0: never.
@@ -202,12 +198,7 @@ func (c *Client) deadline() time.Duration {
 	if c.dead {
 		return 0
 	}
-	at := min(c.machine.Deadline(), cmp.Or(c.redialAt, session.Never))
-	for _, f := range c.feeds {
-		if f.deadline != 0 {
-			at = min(at, f.deadline)
-		}
-	}
+	at := min(c.machine.Deadline(), c.watcher.Deadline(), cmp.Or(c.redialAt, session.Never))
 	if at == session.Never {
 		return 0
 	}
@@ -405,15 +396,6 @@ func (c *Client) pending() (list []PendingLine) {
 	return list
 }
 
-func (c *Client) saw(p replica.Pos) {
-	if p.Epoch > c.pos.Epoch && (c.pos.Epoch == 0 || !c.cfg.FollowRestore) || p.Epoch == c.pos.Epoch && p.Index > c.pos.Index {
-		if p.Epoch != c.pos.Epoch {
-			c.lastFed = session.Anchor{}
-		}
-		c.pos = p
-	}
-}
-
 func (clientClosed) happen(c *Client) {
 	if !c.dead {
 		if c.cfg.Store != nil { // what is settled but waits for company is saved now
@@ -452,6 +434,6 @@ func (c *Client) shut(err error) {
 	}
 	c.ops = nil
 	for len(c.feeds) > 0 {
-		c.feeds[len(c.feeds)-1].end(err)
+		c.feeds[len(c.feeds)-1].stop(err)
 	}
 }

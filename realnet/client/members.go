@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/session"
+	"parley/core/watch"
 	"parley/realnet/wire"
 )
 
@@ -17,11 +18,11 @@ import (
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 	c.level = max(c.level, uint8(h.GetLevelInForce()), chat.FirstLevel)
 	before, was := c.hello, c.members
-	newer := c.supersedes(h.GetEpoch(), before.GetEpoch())
+	newer := c.machine.Supersedes(h.GetEpoch(), before.GetEpoch())
 	if before.GetEpoch() == 0 || h.GetEpoch() == before.GetEpoch() {
 		newer = h.GetEpoch() > before.GetEpoch() || h.GetMembersIndex() >= before.GetMembersIndex()
 	}
-	if !newer || c.cfg.FollowRestore && c.outdated(h.GetEpoch()) {
+	if !newer || c.cfg.FollowRestore && c.watcher.Outdated(h.GetEpoch()) {
 		return
 	}
 	c.hello, c.members = h, nil
@@ -123,6 +124,6 @@ func (c *Client) redial(now time.Duration) {
 // redialLater has redial look after a pause, unless there is a connection or never was one.
 func (c *Client) redialLater() {
 	if c.hello != nil && !slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil }) {
-		c.redialAt = clock() + backOff(1+c.redials/len(c.servers))
+		c.redialAt = clock() + watch.BackOff(1+c.redials/len(c.servers))
 	}
 }

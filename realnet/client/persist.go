@@ -11,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 )
 
 // The client's machine and its Store: the machine begins with what the store holds, and each of its steps is saved there. It
@@ -33,7 +34,6 @@ func (c *Client) load(hold bool) error {
 		rec.Server, rec.Current = c.machine.Server(), c.machine.Current()
 	}
 	c.opened = c.opened || rec.NextDSeq > 1
-	c.saw(replicaPos(rec.Pos))
 	c.machine = session.NewClient(session.ClientConfig{
 		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window,
 		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore, Date: time.Now().UnixMilli(),
@@ -67,9 +67,7 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 		c.shut(err) // nobody can be told any more that a command is safe
 		return nil
 	}
-	if c.crosses(save.Pos) {
-		c.crossed(save.Pos)
-	}
+	c.followOutbox(save.Pos)
 	for _, dseq := range save.Settle {
 		delete(c.answers, dseq)
 	}
@@ -99,10 +97,9 @@ func (c *Client) reload() error {
 		return err
 	}
 	clear(c.renumbered)
-	crossings, crossed := c.crossings, c.crosses(c.machine.Pos())
-	if crossed {
-		c.crossed(c.machine.Pos())
-	}
+	c.stepFeeds(watch.Saw{Pos: replicaPos(c.machine.Pos())})
+	crossings := c.watcher.Crossings()
+	crossed := c.followOutbox(c.machine.Pos())
 	open := map[uint64]bool{}
 	for _, line := range c.machine.Outbox() {
 		open[line.DSeq] = true
@@ -134,7 +131,7 @@ func (c *Client) reload() error {
 		c.start(o)
 	}
 	for _, o := range fresh {
-		if (crossed || c.crossings != crossings) && boundToHistory(o.request.Command) {
+		if (crossed || c.watcher.Crossings() != crossings) && boundToHistory(o.request.Command) {
 			o.request.done(Outcome{Err: &NotAppliedError{Code: string(session.Outdated)}})
 			continue
 		}

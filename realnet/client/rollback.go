@@ -3,18 +3,17 @@ package client
 import (
 	"encoding/binary"
 
-	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 )
 
 // A cluster whose servers were all put back to an older copy keeps its epoch, and refuses the anchors that it lacks
-// (core/replica/rollback.go). Commands and queries show the anchor of the client's machine. A feed shows one of its own, because a
-// reader's cursor may be older or newer than the outbox.
+// (core/replica/rollback.go). This file stores the anchors of commands and of feeds in the outbox.
 
 // Crossings counts how often this device has gone on with another history, after a restore or a rollback. With an OutboxFile
 // that is since the device was made.
 func (c *Client) Crossings() uint64 {
-	return inspect(c, func(c *Client) uint64 { return c.crossings })
+	return inspect(c, func(c *Client) uint64 { return c.watcher.Crossings() })
 }
 
 // Anchor names the history of all events that the feed has given. Store it with the cursor, and give both to the next Watch.
@@ -24,58 +23,6 @@ func (f *Feed) Anchor() session.Anchor {
 	return f.anchor
 }
 
-// lostAnchor is in no log.
-var lostAnchor = session.Anchor{Index: 1 << 62}
-
-// shownAnchor is what the feed shows when it attaches. A reader that brings a cursor without an anchor gets that of the last feed.
-func (f *Feed) shownAnchor() session.Anchor {
-	c := f.client
-	pos, ofClient := c.machine.Shown()
-	switch {
-	case f.anchor.Index != 0:
-		return f.anchor
-	case f.pos.Epoch != c.pos.Epoch:
-		return session.Anchor{}
-	case f.reader.Cursor > 0 && c.lastFed.Index != 0:
-		return c.lastFed
-	case pos.Epoch != f.pos.Epoch:
-		return session.Anchor{}
-	}
-	return ofClient
-}
-
-// anchorAt takes in the check that came with a grant or an event.
-func (f *Feed) anchorAt(pos replica.Pos, check uint64) {
-	if a := (session.Anchor{Index: uint64(pos.Index), Check: check}); a.Index > f.anchor.Index && (check != 0 || f.anchor.Check == 0) {
-		f.setAnchor(a)
-	}
-}
-
-func (f *Feed) setAnchor(a session.Anchor) {
-	f.mu.Lock()
-	f.anchor = a
-	f.mu.Unlock()
-	if c := f.client; f.pos.Epoch == c.pos.Epoch {
-		c.lastFed = a
-	}
-}
-
-// wentBack takes in that the cluster lacks what the feed has shown. A feed that has a cursor of its own ends: the numbers of its
-// events have been given to others.
-func (f *Feed) wentBack(cl replica.Closing) {
-	c := f.client
-	pos := c.machine.FeedPos()
-	c.pos.Index = min(c.pos.Index, replicaPos(pos).Index) // the rest came from feeds
-	c.Start(Request{Query: replica.Whoami{}})             // so the outbox follows or the client stops, if it has to
-	if c.cfg.FollowRestore && f.from.Cursor && !f.everAt {
-		f.pos = c.pos
-		f.elsewhere("went back")
-		return
-	}
-	c.tell(Note{Kind: WentBack})
-	f.end(&FeedEndedError{Why: cl.Why, Pos: cl.Pos, WentBack: true})
-}
-
 // The outbox file keeps what a device knows of its history as the answer to a number that no command has, as it keeps keys.
 const historyNumber = keyNumbers - keyStep/2 - 1
 
@@ -83,7 +30,7 @@ const historyNumber = keyNumbers - keyStep/2 - 1
 type storedHistory struct {
 	session.History
 	epoch   uint64         // of its anchors: a program of version 0.2 changes the epoch, and leaves the record
-	lastFed session.Anchor // see Feed.shownAnchor
+	lastFed session.Anchor // see watch.Machine.LastFed
 }
 
 func (h storedHistory) append(p []byte) []byte {
@@ -130,9 +77,7 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 		b.pos, b.through, h = s.Pos, 0, storedHistory{History: s.History, epoch: s.Pos.Epoch} // numbers go back
 	case s.History.Crossings > h.Crossings:
 		b.pos, b.through, h.History = s.Pos, 0, s.History
-		if h.lastFed.Check == 0 {
-			h.lastFed = lostAnchor
-		}
+		h.lastFed = watch.AfterRollback(h.lastFed)
 	case s.Pos.After(b.pos):
 		b.pos = s.Pos
 	}
@@ -179,10 +124,10 @@ func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error
 // keepAnchors is for a client that closes: reads and feeds make no Save.
 func (c *Client) keepAnchors() {
 	box, ok := c.cfg.Store.(*OutboxFile)
-	if !ok || c.machine.History().Crossings != c.crossings {
+	if !ok || c.machine.History().Crossings != c.watcher.Crossings() {
 		return
 	}
-	fed := c.lastFed
+	fed := c.watcher.LastFed()
 	if fed == c.storedFed { // another process may have a newer one
 		fed = session.Anchor{}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -80,10 +81,10 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment {
 			return refusal
 		}
-		if waited += backOff(round); waited >= t.client.cfg.Timeout {
+		if waited += watch.BackOff(round); waited >= t.client.cfg.Timeout {
 			return gaveUp(last)
 		}
-		if err := t.client.pause(ctx, backOff(round)); err != nil {
+		if err := t.client.pause(ctx, watch.BackOff(round)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"parley/core/watch"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -287,7 +288,9 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 	for _, w := range f.Attached {
 		if feed := t.feed(w.GetSub()); feed != nil {
 			t.probing.granted(clock())
-			feed.attached(wire.DecodeAttached(w))
+			a := wire.DecodeAttached(w)
+			a.Sub >>= laneBits
+			feed.client.stepFeeds(watch.Attached(a))
 		}
 	}
 	for _, w := range f.Pushes {
@@ -299,7 +302,8 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 		if err != nil && !errors.Is(err, wire.ErrUnknown) {
 			return err
 		}
-		feed.push(p)
+		p.Sub = w.GetSub() >> laneBits
+		feed.client.stepFeeds(watch.Push(p))
 	}
 	if len(f.Replies) > 0 {
 		t.touch() // calls may have waited for these
@@ -321,8 +325,10 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 		if err != nil && !errors.Is(err, wire.ErrUnknown) { // that ends its feed alone
 			return err
 		}
-		if feed := t.feed(cl.Sub); feed != nil {
-			feed.closing(cl)
+		if l := t.link(cl.Sub); t.feed(cl.Sub) != nil {
+			if cl.Sub >>= laneBits; l.client.stepFeeds(watch.Closing(cl)).PassOver {
+				l.client.passOver(l)
+			}
 		}
 	}
 	return nil

@@ -161,7 +161,7 @@ func misfeed(w *World, by int) {
 	for range 1000 {
 		for _, c := range w.Clients {
 			if f := &c.feed; f.sub != 0 && c.cursor > 0 {
-				c.pushed(f.stream, replica.Push{Sub: f.asked, Event: chat.Event{N: uint64(int(c.cursor+1) + by)}})
+				c.pushed(f.stream, replica.Push{Sub: f.asked.Sub, Event: chat.Event{N: uint64(int(c.cursor+1) + by)}})
 				return
 			}
 		}

@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/core/feed"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
 
-// Client is one person with one device at a time: the production client machine, an outbox that
+// Client is one person with one device at a time: the production client machines, an outbox that
 // survives crashes, a feed with its cursor, and a script. Devices come and go; what each leaves
 // unanswered is recorded as unknown.
 type Client struct {
@@ -31,7 +31,7 @@ type Client struct {
 	dev     identity
 	box     session.ClientRecovered
 	cursor  uint64
-	seen    session.Pos // of the last event
+	seen    session.Pos // of the last event; before the first, only the epoch of the cursor
 	Placed  bool        // cursor is known: this device was attached before
 	script  []plan.Op
 	item    int    // the next one
@@ -57,7 +57,8 @@ type Client struct {
 	retried []uint64 // numbers taken up again after a crash
 
 	user    // what it is about to do
-	feed    subscription
+	watcher *watch.Machine
+	feed    feedState
 	second  secondFeed
 	seconds uint64
 	fedBy   int            // the server that fed this device last, by place; -1: none
@@ -75,18 +76,6 @@ type identity struct {
 	id    session.DeviceID
 	token session.Token
 	count uint64
-}
-
-// subscription is the feed as the client sees it.
-type subscription struct {
-	reader  feed.Reader
-	sub     uint64 // the history's number of it; 0: not attached
-	asked   uint64 // the client's own number of the last Attach
-	stream  *stream
-	over    bool // the device is done: no attaching any more
-	marks   []chat.Mark
-	acked   uint64
-	waiting bool // an attach is about to be tried
 }
 
 // Roll is for what the client does in the how-manieth case of something.
@@ -117,12 +106,12 @@ func (c *Client) newDevice() {
 		}
 	}
 	if c.box.Pos.Epoch != c.World.epoch && c.World.epoch > 1 || c.World.wentBack {
-		c.box.Pos, c.seen = session.Pos{}, session.Pos{}
+		c.box.Pos = session.Pos{}
 	}
 	c.box = session.ClientRecovered{NextDSeq: 1, Pos: c.box.Pos, Server: c.box.Server}
-	c.feedAnchor, c.ofLostHistory = session.Anchor{}, lostKnowledge{}
+	c.forgetCursor()
 	c.World.tape.device(c)
-	c.cursor, c.Placed, c.again, c.ops, c.fedBy = 0, false, false, nil, -1
+	c.ofLostHistory, c.again, c.ops, c.fedBy = lostKnowledge{}, false, nil, -1
 	c.begin()
 }
 
@@ -136,7 +125,6 @@ func (c *Client) begin() {
 	c.second, c.places = secondFeed{}, map[uint64]int{}
 	c.numbers, c.shown, c.voids = map[uint64]uint64{}, map[uint64]shownHistory{}, map[uint64]bool{}
 	c.lastID, c.retried = 0, nil
-	c.feed = subscription{reader: feed.Reader{Cursor: c.cursor}, over: c.feed.over}
 	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
 	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,
@@ -145,6 +133,7 @@ func (c *Client) begin() {
 	c.tickAt = noTick
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life)})
 	c.machine = session.NewClient(cfg, c.box, c.clock.local(w.now))
+	c.newWatcher()
 	c.take(session.Tick{})
 }
 
@@ -199,7 +188,7 @@ func (c *Client) awaitsLogin() bool {
 func (c *Client) restart() {
 	c.World.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life) + 1})
 	c.begin()
-	c.reattach()
+	c.startFeed()
 	c.next()
 }
 
@@ -283,6 +272,7 @@ func (c *Client) save(s *session.Save) {
 		c.Later(2, "outbox-stored", func() {
 			c.saving = nil
 			c.stored(*s)
+			c.stepFeed(watch.Saved{Pos: s.Pos, Crossings: s.History.Crossings})
 			c.take(session.StoredOutbox{Seq: s.Seq})
 		})
 	})
@@ -379,13 +369,10 @@ func (c *Client) HangUp() {
 func (c *Client) lost(t *stream) {
 	if c.streams[t.place] == t {
 		c.streams[t.place] = nil
+		c.stepFeed(watch.ServerDown{Server: t.place})
 	}
 	if c.second.stream == t {
 		c.second = secondFeed{}
-	}
-	if c.feed.stream == t {
-		c.endFeed("reset")
-		c.reattach()
 	}
 	c.take(session.ServerDown{Server: t.place})
 }
@@ -401,6 +388,7 @@ func (c *Client) answered(t *stream, r replica.Reply) {
 		return
 	}
 	c.judgeReply(t.server, &r)
+	c.stepFeed(watch.Saw{Pos: r.Pos, Code: r.Code})
 	c.replies = append(c.replies, r)
 	leader := -1
 	if r.Leader != 0 {

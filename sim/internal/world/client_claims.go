@@ -55,7 +55,7 @@ func (c *Client) overacknowledge(by uint64) {
 		return
 	}
 	t, dev := c.feed.stream, chat.DeviceID(c.dev.id)
-	in := replica.Ack{Conn: t.id, Sub: c.feed.asked, N: c.cursor, Marks: slices.Clone(c.feed.marks), Now: true}
+	in := replica.Ack{Conn: t.id, Sub: c.feed.asked.Sub, N: c.cursor, Marks: slices.Clone(c.feed.marks), Now: true}
 	t.toServer(func() replica.Input {
 		if a, code := c.World.Checks.Ledger.Chat.Attach(dev); code == chat.OK && a.Length == in.N && !t.server.Paused {
 			in.N += by

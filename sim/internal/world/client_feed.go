@@ -8,6 +8,7 @@ import (
 	"parley/core/feed"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/watch"
 	lin "parley/linearizability"
 	"parley/linearizability/transcribe"
 	"parley/sim/internal/coverage"
@@ -16,138 +17,251 @@ import (
 	"parley/sim/plan"
 )
 
-// reattach tries to get the feed again, from any server, after a moment.
-func (c *Client) reattach() {
-	if !c.up || c.feed.over || c.feed.waiting || c.feed.sub != 0 || !c.member {
+// The production machine of package watch runs a client's feed. Here are its shell, a reader that stores and acknowledges what it
+// is given, and the checks of both.
+
+// mainFeed is the name of that feed in the machine.
+const mainFeed = 1
+
+// feedState is what a client knows of its feed, in one life.
+type feedState struct {
+	watching bool        // the reader has started the feed, or is about to
+	over     bool        // the cluster has ended it, and only a login starts it again
+	marks    []chat.Mark // not acknowledged yet
+	acking   bool        // the reader is about to acknowledge
+
+	asked  replica.Attach // the last request …
+	stream *stream        // … and where it went; nil: that subscription has ended
+	sub    uint64         // the history's number of it; 0: it is not granted
+	tickAt time.Duration
+}
+
+// newWatcher makes the machine for a new life.
+func (c *Client) newWatcher() {
+	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: c.follows(), Session: func() *session.Client { return c.machine }}
+	if c.seen.Epoch == c.box.Pos.Epoch {
+		cfg.LastFed = c.feedAnchor
+	}
+	c.watcher, c.feed = watch.New(cfg), feedState{over: c.feed.over}
+}
+
+func (c *Client) feedRoll() *plan.Roll {
+	c.draws.attach++
+	return c.Roll("attach", c.draws.attach)
+}
+
+// startFeed has the reader watch from what it has stored, after a moment.
+func (c *Client) startFeed() {
+	f := &c.feed
+	if !c.up || f.over || f.watching || !c.member {
 		return
 	}
-	c.feed.waiting = true
-	c.draws.attach++
-	d := c.Roll("reattach", c.draws.attach).Between(10*time.Millisecond, 150*time.Millisecond)
-	c.Later(d, "attach", func() {
-		c.feed.waiting = false
-		if !c.feed.over && c.member && c.feed.sub == 0 {
-			c.attach()
+	f.watching = true
+	r := c.feedRoll()
+	c.Later(r.Between(10*time.Millisecond, 150*time.Millisecond), "attach", func() {
+		if f.watching = c.member; !f.watching {
+			return
+		}
+		from := watch.From{Cursor: !c.Placed, After: c.cursor, Epoch: c.seen.Epoch, Rooms: c.knowsRooms(), Reads: c.knowsRooms()}
+		if c.feedAnchor != c.watcher.LastFed() || r.UpTo(2) == 0 { // some readers leave the anchor to the client
+			from.Anchor = c.feedAnchor
+		}
+		if c.knowsThreads() {
+			from.Level, from.Live = chat.NewestLevel, true
+		}
+		c.stepFeed(watch.Start{Feed: mainFeed, From: from, Server: r.UpTo(len(c.streams))})
+	})
+}
+
+// stepFeed steps the machine and does what it asks for. A world has no server of an older epoch, so none is passed over.
+func (c *Client) stepFeed(in watch.Input) {
+	f, life := &c.feed, c.life
+	var out watch.Output
+	c.watcher.Step(c.clock.local(c.World.now), in, &out)
+	for _, d := range out.Detaches {
+		c.stream(int(d.Conn)).detach(d.Sub)
+	}
+	for i := range out.Notes {
+		c.feedNote(&out.Notes[i])
+	}
+	if c.life != life { // the reader has given up its device
+		return
+	}
+	for _, a := range out.Attaches {
+		c.sendAttach(a)
+	}
+	for _, a := range out.Acks {
+		c.sendAck(a)
+	}
+	if out.Read {
+		c.ask(replica.Whoami{}, nil)
+	}
+	if at := c.watcher.Deadline(); at != f.tickAt && at != session.Never {
+		f.tickAt = at
+		c.Later(c.clock.when(at, c.World.now), "feed-tick", func() {
+			if f.tickAt == at {
+				f.tickAt = noTick
+				c.stepFeed(watch.Tick{})
+			}
+		})
+	}
+}
+
+func (t *stream) detach(sub uint64) {
+	t.toServer(func() replica.Input { return replica.Detach{Conn: t.id, Sub: sub} })
+}
+
+// sendAttach also stands in for the probes of the Go client, which mostly find a silent server before the machine's time is up.
+func (c *Client) sendAttach(in replica.Attach) {
+	f, t := &c.feed, c.stream(int(in.Conn))
+	in.Conn, in.Device, in.Token = t.id, c.dev.id, c.dev.token
+	f.asked, f.stream = in, t
+	c.World.say(tape.Client(c.Number), "attaches to n%d after %d", t.server.ID, in.After)
+	t.toServer(func() replica.Input { return in })
+	c.Later(3*time.Second, "probe", func() {
+		if f.isAt(t, in.Sub) && f.sub == 0 && c.feedRoll().UpTo(4) > 0 {
+			c.failOver()
 		}
 	})
 }
 
-func (c *Client) attach() {
-	f := &c.feed
-	f.asked++
-	t := c.stream(c.Roll("attach", uint64(c.life)<<32|f.asked).UpTo(len(c.World.Servers)))
-	f.stream = t
-	pos := c.machine.FeedPos()
-	if c.seen.After(pos) {
-		pos = c.seen
+func (c *Client) sendAck(in replica.Ack) {
+	if in.N > c.cursor {
+		c.World.fail("feed", "c%d acknowledges event %d, and has stored only %d", c.Number, in.N, c.cursor)
 	}
-	in := replica.Attach{Conn: t.id, Sub: f.asked, Device: c.dev.id, Token: c.dev.token, After: c.cursor,
-		FromCursor: !c.Placed, Pos: replica.Pos{Epoch: pos.Epoch, Index: raftIndex(pos.Index)}, Rooms: c.knowsRooms(), Reads: c.knowsRooms(),
-		Anchor: c.anchorOfFeed()}
-	if c.knowsThreads() {
-		in.Level, in.Live = chat.NewestLevel, true
-	}
-	c.World.say(tape.Client(c.Number), "attaches to n%d after %d", t.server.ID, c.cursor)
+	t := c.stream(int(in.Conn))
+	in.Conn = t.id
+	c.World.say(tape.Client(c.Number), "acknowledges up to %d", in.N)
 	t.toServer(func() replica.Input { return in })
-	asked := f.asked
-	c.Later(3*time.Second, "attach-timeout", func() {
-		if f := &c.feed; f.asked == asked && f.sub == 0 && !f.over {
-			c.reattach()
-		}
-	})
+}
+
+func (f *feedState) isAt(t *stream, sub uint64) bool { return t == f.stream && sub == f.asked.Sub }
+
+// failOver takes the feed's server for silent, and names any other.
+func (c *Client) failOver() {
+	t := c.feed.stream
+	t.detach(c.feed.asked.Sub)
+	c.stepFeed(watch.Move{From: t.place, To: c.feedRoll().UpTo(len(c.streams))})
+}
+
+// MoveFeed has the feed fail over, or the reader close it and watch again.
+func (c *Client) MoveFeed() {
+	switch {
+	case c.feed.sub == 0:
+	case c.feedRoll().UpTo(2) == 0:
+		c.failOver()
+	default:
+		c.stepFeed(watch.Stop{Feed: mainFeed})
+		c.endFeed("moved")
+		c.startFeed()
+	}
 }
 
 func (c *Client) attached(t *stream, a replica.Attached) {
-	f := &c.feed
 	if a.Sub == falseSub {
 		c.World.fail("claims", "n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token", t.server.ID, c.Number)
 	}
-	if a.Sub >= secondFrom {
-		c.secondAttached(t, a)
-		return
-	}
-	if t != f.stream || a.Sub != f.asked || f.sub != 0 {
-		return
-	}
-	if c.fedBy >= 0 && c.fedBy != t.place {
-		c.World.Mark(coverage.FeedElsewhere, c.Name)
-	}
-	c.fedBy = t.place
-	c.anchorFeed(t.server, a.Pos, a.Check)
-	switch {
-	case !c.Placed:
-		c.Placed, c.cursor, f.reader.Cursor = true, a.After, a.After
-	case a.After > c.cursor && c.again:
-		// While this device was fenced another one read on, and what that had read was dropped. A person is
-		// told that there is a gap, and logs in on a new device.
-		c.World.Mark(coverage.FeedSkipped, c.Name)
-		in := replica.Detach{Conn: t.id, Sub: f.asked}
-		t.toServer(func() replica.Input { return in })
-		f.over, c.member, c.relogin, c.takeover = true, false, false, true
-		c.next()
-		return
-	case a.After != c.cursor:
-		c.World.fail("feed", "c%d asked for events after %d and was attached after %d", c.Number, c.cursor, a.After)
-		return
-	}
-	c.World.Checks.OwnerTold(c.dev.id, a.UID, "attached")
-	c.World.Checks.FeedBegins(c.dev.id, a.After)
-	c.World.say(tape.Client(c.Number), "is attached to n%d after %d", t.server.ID, a.After)
-	f.acked = a.After
-	f.sub = c.World.history.sub(describe.Device(c.dev.id), a.After)
-	c.World.stats.Attached++
+	c.secondAttached(t, a)
+	c.stepFeed(watch.Attached(a))
 }
 
+// pushed holds the server to more than the machine does, which drops a repeated event.
 func (c *Client) pushed(t *stream, p replica.Push) {
-	f := &c.feed
-	if p.Sub >= secondFrom {
-		c.secondPushed(t, p)
-		return
-	}
-	if t != f.stream || p.Sub != f.asked || f.sub == 0 {
-		return
-	}
-	if !c.knowsRooms() && (p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent) {
+	c.secondPushed(t, p)
+	current := c.feed.isAt(t, p.Sub)
+	if current && !c.knowsRooms() && (p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent) {
 		c.World.fail("feed", "c%d attached as a released device, and is shown what that cannot read", c.Number)
 	}
-	if !p.IsEvent() {
-		return
+	if current && p.IsEvent() {
+		c.World.tape.heard(c, t, &p)
+		if err := takeNew(&feed.Reader{Cursor: c.cursor}, p.Event.N); err != nil {
+			c.World.fail("feed", "c%d: %v", c.Number, err)
+		}
 	}
-	c.World.tape.heard(c, t, &p)
-	if err := takeNew(&f.reader, p.Event.N); err != nil {
-		c.World.fail("feed", "c%d: %v", c.Number, err)
-		return
+	c.stepFeed(watch.Push(p))
+}
+
+func (c *Client) closed(t *stream, e replica.Closing) {
+	if c.second.stream == t && e.Sub == c.second.sub {
+		c.second = secondFeed{}
 	}
+	if e.WentBack && c.feed.isAt(t, e.Sub) {
+		c.toldOfRollback(t.server, c.feed.asked.Anchor)
+	}
+	c.stepFeed(watch.Closing(e))
+}
+
+func (c *Client) feedNote(n *watch.Note) {
+	switch n.Kind {
+	case watch.Began, watch.Resumed:
+		c.feedGranted(n)
+	case watch.Delivered:
+		if n.Push.IsEvent() {
+			c.storeEvent(&n.Push, n.Anchor)
+		}
+	case watch.Left:
+		c.endSubscription(n.Why)
+	case watch.Ended:
+		if n.Gap != nil {
+			c.feedHasGap(n.Gap)
+		} else {
+			c.feedEnded(n.Closing)
+		}
+	}
+}
+
+func (c *Client) feedGranted(n *watch.Note) {
+	w, a, s := c.World, n.Attached, c.World.Servers[n.Server]
+	w.MarkIf(c.fedBy >= 0 && c.fedBy != n.Server, coverage.FeedElsewhere, c.Name)
+	c.fedBy = n.Server
+	if c.Placed && a.Pos.Epoch != c.seen.Epoch {
+		c.feedCrossed()
+	}
+	c.judgeGrant(s, a)
+	if !c.Placed {
+		c.Placed, c.cursor, c.seen = true, a.After, session.Pos{Epoch: a.Pos.Epoch}
+	}
+	if a.After != c.cursor {
+		w.fail("feed", "c%d asked for events after %d and was attached after %d", c.Number, c.cursor, a.After)
+	}
+	c.feedAnchor = n.Anchor
+	w.Checks.OwnerTold(c.dev.id, a.UID, "attached")
+	w.Checks.FeedBegins(c.dev.id, a.After)
+	w.say(tape.Client(c.Number), "is attached to n%d after %d", s.ID, a.After)
+	c.feed.sub = w.history.sub(describe.Device(c.dev.id), a.After)
+	w.stats.Attached++
+}
+
+// storeEvent stores the cursor and the anchor with the event, and acknowledges it a little later.
+func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
+	f := &c.feed
 	c.World.Checks.OwnerTold(c.dev.id, p.Event.Account, "event")
-	c.World.Checks.EventDelivered(c.dev.id, &p)
+	c.World.Checks.EventDelivered(c.dev.id, p)
 	c.World.Checks.EntryHeard(raftIndex(p.Event.Index))
-	c.cursor = p.Event.N // stored with the event, before anything is acknowledged
+	c.cursor, c.feedAnchor = p.Event.N, anchor
 	c.seen = session.Pos{Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index)}
-	c.anchorFeed(t.server, p.Pos, p.Check)
 	c.World.stats.Pushed++
 	c.steps++
 	c.World.Mark(coverage.EventUnacked, c.Name)
-	c.World.history.push(f.sub, &p)
+	c.World.history.push(f.sub, p)
 	c.World.history.ack(f.sub, c.cursor) // attaching again tells the server as much, so it counts from here
-	switch transcribe.PushKind(&p) {
+	switch transcribe.PushKind(p) {
 	case lin.PushRoomCatchUp:
 		c.Missed = p.Event
 	case lin.PushUpgrade:
 		c.World.Mark(coverage.RoomOnOldDevice, c.Name)
 	case lin.PushMessage:
 		c.meet(p.Members)
-		c.mark(p.Message)
+		f.marks = append(f.marks, chat.Mark{Conversation: p.Message.Conversation, Seq: p.Message.Seq})
 	}
-	if p.Event.N > f.acked+1 {
-		return // an acknowledgement is on its way
+	if f.acking {
+		return
 	}
-	sub := f.sub
+	f.acking = true
 	c.draws.ack++
-	d := c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond)
-	c.Later(d, "ack", func() {
-		if c.feed.sub == sub {
-			c.ack()
-		}
+	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond), "ack", func() {
+		c.stepFeed(watch.Ack{Feed: mainFeed, N: c.cursor, Marks: f.marks, Now: c.draws.ack%8 == 0})
+		f.acking, f.marks = false, nil
 	})
 }
 
@@ -160,64 +274,57 @@ func takeNew(r *feed.Reader, n uint64) error {
 	return err
 }
 
-func (c *Client) mark(m *chat.Message) {
-	f := &c.feed
-	for i := range f.marks {
-		if f.marks[i].Conversation == m.Conversation {
-			f.marks[i].Seq = max(f.marks[i].Seq, m.Seq)
-			return
-		}
+// feedHasGap allows one case: while this device was fenced another one read on, and what that had read was dropped. The person then
+// logs in on a new device.
+func (c *Client) feedHasGap(gap *feed.Gap) {
+	c.endFeed("gap")
+	switch {
+	case c.relogin: // the answer to its login is on the way, and starts the feed again
+	case c.again:
+		c.World.Mark(coverage.FeedSkipped, c.Name)
+		c.feed.over, c.member, c.takeover = true, false, true
+		c.next()
+	default:
+		c.World.fail("feed", "c%d: %v", c.Number, gap)
 	}
-	f.marks = append(f.marks, chat.Mark{Conversation: m.Conversation, Seq: m.Seq})
 }
 
-func (c *Client) ack() {
-	f := &c.feed
-	f.acked = c.cursor
-	in := replica.Ack{Conn: f.stream.id, Sub: f.asked, N: c.cursor, Marks: f.marks, Now: c.draws.ack%8 == 0}
-	f.marks = nil
-	c.World.say(tape.Client(c.Number), "acknowledges up to %d", c.cursor)
-	f.stream.toServer(func() replica.Input { return in })
-}
-
-// closed learns that the server ended the feed.
-func (c *Client) closed(t *stream, e replica.Closing) {
-	f := &c.feed
-	if c.second.stream == t && e.Sub == c.second.sub {
-		c.second = secondFeed{}
-	}
-	if t != f.stream || e.Sub != f.asked {
-		return
-	}
+func (c *Client) feedEnded(e *replica.Closing) {
 	c.endFeed(describe.Closings[e.Why])
 	switch {
 	case e.WentBack:
-		c.toldOfRollback(t.server, c.anchorOfFeed())
-		if c.rewindFeed(); c.finished && !c.asking && c.follows() {
-			c.Read(replica.Whoami{}) // only a call takes the machine into the present history, and the script has none left
-		}
-		c.reattach()
+		c.forgetCursor()
+		c.startFeed()
 	case e.Why == replica.Resume:
-		c.reattach()
-	case e.Why == replica.OtherHistory:
-		if f.over = true; c.machine.Pos().Epoch == c.World.epoch {
-			c.World.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.Number, c.cursor)
-		}
+		c.World.fail("feed", "c%d ends its feed, and was only told to resume it", c.Number)
+	case e.Why == replica.OtherHistory && (c.follows() || c.machine.Pos().Epoch == c.World.epoch):
+		c.World.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.Number, c.cursor)
 	default:
-		f.over = true
+		c.feed.over = true
 	}
 }
 
+// forgetCursor has the reader take the cluster's cursor with the next grant.
+func (c *Client) forgetCursor() {
+	c.seen, c.cursor, c.Placed, c.feedAnchor, c.ofLostHistory.feed = session.Pos{}, 0, false, session.Anchor{}, false
+}
+
 func (c *Client) endFeed(why string) {
+	c.endSubscription(why)
+	c.feed.watching, c.feed.marks = false, nil
+}
+
+func (c *Client) endSubscription(why string) {
 	f := &c.feed
 	if f.sub != 0 {
 		c.World.history.close(f.sub, why)
 	}
-	f.sub, f.stream, f.marks = 0, nil, nil
+	f.sub, f.stream = 0, nil
 }
 
 // secondFeed is another reader of a device's feed, on any server and from any cursor that the device
 // has had. It stores nothing and acknowledges nothing; what it shows must be what the first one showed.
+// It tests servers, so it is a bare subscription, which is never resumed.
 type secondFeed struct {
 	stream *stream
 	sub    uint64
@@ -240,7 +347,7 @@ func (c *Client) ReadTwice(r *plan.Roll) {
 func (c *Client) EndSecondFeed() {
 	if s := c.second; s.stream != nil {
 		c.second = secondFeed{}
-		s.stream.toServer(func() replica.Input { return replica.Detach{Conn: s.stream.id, Sub: s.sub} })
+		s.stream.detach(s.sub)
 	}
 }
 
@@ -256,18 +363,6 @@ func (c *Client) BeginSecondFeed(place int, after uint64) {
 		in.Level = chat.NewestLevel
 	}
 	t.toServer(func() replica.Input { return in })
-}
-
-// MoveFeed ends the feed and attaches again, wherever.
-func (c *Client) MoveFeed() {
-	f := &c.feed
-	if f.sub == 0 {
-		return
-	}
-	in := replica.Detach{Conn: f.stream.id, Sub: f.asked}
-	f.stream.toServer(func() replica.Input { return in })
-	c.endFeed("moved")
-	c.reattach()
 }
 
 func (c *Client) secondAttached(t *stream, a replica.Attached) {

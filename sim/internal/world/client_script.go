@@ -233,7 +233,7 @@ func (c *Client) entered(code string) {
 			c.take(session.Resume{})
 			c.retrySecrets()
 		}
-		c.reattach()
+		c.startFeed()
 	case string(chat.NameTaken):
 		c.signup = false
 	case string(chat.NoSuchUser):

@@ -70,7 +70,7 @@ func plainReplicas(k *plan.Knobs) plan.Knobs {
 // dismiss ends all clients without a word in the history.
 func (w *World) dismiss() {
 	for _, c := range w.Clients {
-		c.up, c.ops, c.feed = false, nil, subscription{}
+		c.up, c.ops, c.feed = false, nil, feedState{}
 		c.HangUp()
 	}
 }

@@ -97,7 +97,7 @@ func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
 	c.returns++
 	c.user = user{Account: c.Number, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}
 	c.begin()
-	c.Later(away, "back", c.reattach)
+	c.Later(away, "back", c.startFeed)
 	c.rest(away+r.Between(0, 500*time.Millisecond), func() {
 		if c.member {
 			first.Kind = []plan.OpKind{plan.DoSend, plan.DoList}[r.UpTo(2)]
@@ -138,7 +138,6 @@ func (c *Client) unsettle() {
 // crossed is called when the machine goes on in the new epoch. The client may crash before or after its outbox knows.
 func (c *Client) crossed() {
 	c.World.Mark(coverage.FollowedRestore, c.Name)
-	c.crossFeed()
 	if r := c.Roll("crossed", uint64(c.life)); r.UpTo(3) == 0 {
 		c.Later(r.Between(0, 10*time.Millisecond), "crash", func() {
 			c.crash()
@@ -147,15 +146,13 @@ func (c *Client) crossed() {
 	}
 }
 
-// crossFeed has the feed go on from the restored cursor.
-func (c *Client) crossFeed() {
-	if c.machine.History().Left != 0 && c.seen.Epoch != c.World.epoch {
-		c.MoveFeed() // after a rollback it may be attached already, and have seen nothing yet
-		c.feed.asked++
-		c.seen, c.cursor, c.Placed, c.feed.over = session.Pos{Epoch: c.World.epoch}, 0, false, false
-		c.feedAnchor, c.ofLostHistory.feed = session.Anchor{}, false
-		c.reattach()
+// feedCrossed is called when a feed is granted in another epoch than that of the reader's cursor.
+func (c *Client) feedCrossed() {
+	c.World.Checks.Looked("restore")
+	if !c.follows() || !c.feed.asked.FromCursor {
+		c.World.fail("restore", "the feed of c%d goes on in the restored cluster, with its cursor %d of the old one", c.Number, c.cursor)
 	}
+	c.forgetCursor()
 }
 
 // crossOutbox looks at the Save that takes an outbox into the new epoch: its numbers must go on where the backup ends.

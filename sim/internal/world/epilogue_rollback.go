@@ -131,28 +131,13 @@ func (c *Client) judgeReply(s *Server, r *replica.Reply) {
 	}
 }
 
-// anchorOfFeed is what an Attach shows.
-func (c *Client) anchorOfFeed() session.Anchor {
-	if c.Placed && c.feedAnchor.Index != 0 {
-		return c.feedAnchor
-	}
-	if pos, anchor := c.machine.Shown(); !c.seen.After(pos) || c.seen.Epoch == pos.Epoch {
-		return anchor
-	}
-	return session.Anchor{}
-}
-
-// anchorFeed takes in the check that came with a grant or an event.
-func (c *Client) anchorFeed(s *Server, pos replica.Pos, check uint64) {
-	if c.ofLostHistory.feed {
+// judgeGrant demands that a feed goes on only if nothing in the client's files would have it refused after a crash. Otherwise the
+// reader would begin again, and see events twice.
+func (c *Client) judgeGrant(s *Server, a *replica.Attached) {
+	switch saved := c.box.Pos; {
+	case c.ofLostHistory.feed:
 		c.World.fail("restore", "n%d lets the feed of c%d go on behind event %d, which is lost: it skips what has those numbers now", s.ID, c.Number, c.cursor)
+	case c.ofLostHistory.outbox && saved.Epoch == a.Pos.Epoch && saved.Index > uint64(len(c.World.Checks.Log)):
+		c.World.fail("restore", "the feed of c%d begins while its outbox has the lost position %d: a crash would have it repeat events", c.Number, saved.Index)
 	}
-	if uint64(pos.Index) > c.feedAnchor.Index && check != 0 {
-		c.feedAnchor = session.Anchor{Index: uint64(pos.Index), Check: check}
-	}
-}
-
-// rewindFeed has the feed begin again at the cluster's cursor.
-func (c *Client) rewindFeed() {
-	c.seen, c.cursor, c.Placed, c.feedAnchor, c.ofLostHistory.feed = session.Pos{}, 0, false, session.Anchor{}, false
 }

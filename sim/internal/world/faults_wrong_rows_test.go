@@ -243,6 +243,9 @@ func TestAPersonSettlesADraw(t *testing.T) {
 	for seed := range uint64(6) {
 		w := underWay(t, seed, func(p *plan.Plan) { p.Knobs.DigestEvery, p.Voters = 16, []int{3, 2, 5}[seed%3] })
 		right := w.Servers[seed%2]
+		w.runUntil(time.Minute, func() bool { // else one that lags is outvoted by digests from before the damage
+			return !slices.ContainsFunc(w.Servers, func(s *Server) bool { return s.Disk.Applied != right.Disk.Applied })
+		})
 		w.without = []string{"digest"} // it knows at once
 		var wrong []*Server
 		for i, s := range w.Servers {

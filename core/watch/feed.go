@@ -1,0 +1,234 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/feed"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// attachTimeout is how long a server may take to grant a feed before another is asked. The shell leaves a silent server much sooner
+// (see Move), so this may be long enough for any line.
+const attachTimeout = 10 * time.Second
+
+// BackOff is how long a client waits after it has asked all servers in vain so many times, which is at least once.
+func BackOff(rounds int) time.Duration {
+	return min(50*time.Millisecond<<min(rounds-1, 5), time.Second)
+}
+
+// watched is one feed.
+type watched struct {
+	name uint64
+	from From
+
+	Subscription
+	tries    int           // servers that were left since the last grant
+	deadline time.Duration // of the grant, or of the pause
+
+	begun  bool // it was granted in this epoch, so reader stands where the feed does
+	reader feed.Reader
+	skips  feed.Skips
+	acked  uint64
+	marks  []chat.Mark // the highest that was acknowledged of each conversation
+
+	pos     replica.Pos // the highest seen, in the epoch of reader
+	anchor  session.Anchor
+	crossed bool // it has followed a restore
+}
+
+func (m *Machine) start(in Start, out *Output) {
+	f := &watched{name: in.Feed, from: in.From}
+	f.Server, f.reader.Cursor, f.pos.Epoch = in.Server, in.From.After, in.From.Epoch
+	m.feeds = append(m.feeds, f)
+	if !f.from.Cursor {
+		f.skips.Shown(f.from.After) // a skipped event must not acknowledge those before the beginning
+		f.anchor = f.from.Anchor
+	}
+	if m.cfg.FollowRestore && m.Outdated(f.pos.Epoch) {
+		m.cross(f, m.pos, out)
+		return
+	}
+	m.attach(f, out)
+}
+
+// attach asks f.Server for the feed, from where the reader stands.
+func (m *Machine) attach(f *watched, out *Output) {
+	m.lastSub++
+	f.Sub, f.deadline = m.lastSub, m.now+attachTimeout
+	if !m.cfg.FollowRestore || f.pos.Epoch == 0 || f.pos.Epoch == m.pos.Epoch && f.pos.Index < m.pos.Index {
+		f.pos = m.pos
+	}
+	a := replica.Attach{Conn: replica.Conn(f.Server), Sub: f.Sub, After: f.reader.Cursor, Pos: f.pos, Anchor: m.shownAnchor(f),
+		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Live: f.from.Live}
+	if f.lacksCursor() {
+		a.FromCursor, a.After = true, 0
+	}
+	out.Attaches = append(out.Attaches, a)
+}
+
+// lacksCursor says that the cluster has yet to say where the feed begins.
+func (f *watched) lacksCursor() bool { return f.from.Cursor && !f.begun }
+
+func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
+	m.saw(a.Pos)
+	f.pos = a.Pos
+	m.raiseAnchor(f, a.Pos, a.Check)
+	if f.lacksCursor() {
+		f.reader.Cursor = a.After
+	}
+	if a.After > f.reader.Cursor {
+		m.endAtGap(f, a.After+1, out)
+		return
+	}
+	f.Granted, f.tries, f.deadline = true, 0, session.Never
+	if f.begun {
+		f.resumed(&a, out)
+	} else {
+		f.begun = true
+		f.note(Note{Kind: Began, Attached: &a}, out)
+	}
+	if f.acked > 0 {
+		f.sendAck(false, out) // the last one may have been lost with the last server
+	}
+}
+
+// resumed tells the reader to ask for the news that it may have missed: servers repeat only events.
+func (f *watched) resumed(a *replica.Attached, out *Output) {
+	f.note(Note{Kind: Resumed, Attached: a}, out)
+	if f.from.Reads {
+		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, Read: &chat.Summary{}}}, out)
+	}
+	if f.from.Live {
+		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true}}, out)
+	}
+}
+
+// push drops an event that was seen before. An unknown push that is no event looks like event 0, so it is dropped too.
+func (m *Machine) push(f *watched, p *replica.Push, out *Output) {
+	if !p.IsEvent() {
+		m.saw(p.Pos)
+		f.note(Note{Kind: Delivered, Push: *p}, out)
+		return
+	}
+	switch fresh, err := f.reader.Take(p.Event.N); {
+	case err != nil:
+		m.endAtGap(f, p.Event.N, out)
+	case fresh:
+		m.saw(p.Pos)
+		f.pos.Index = max(f.pos.Index, p.Pos.Index)
+		m.raiseAnchor(f, p.Pos, p.Check)
+		f.deliver(p, out)
+	}
+}
+
+// deliver gives a new event to the reader. If its kind is unknown and the reader has named no level, it is skipped.
+func (f *watched) deliver(p *replica.Push, out *Output) {
+	if p.Event.Kind != 0 || f.from.Level != 0 {
+		f.skips.Shown(p.Event.N)
+		f.note(Note{Kind: Delivered, Push: *p}, out)
+		return
+	}
+	f.skips.Skipped(p.Event.N)
+	f.note(Note{Kind: Skipped, Push: *p}, out)
+	if f.skips.Extend(f.acked) > f.acked {
+		f.ack(Ack{N: f.acked}, out)
+	}
+}
+
+func (f *watched) ack(in Ack, out *Output) {
+	if f.crossed && in.N > f.reader.Cursor { // it is for events of the older epoch
+		return
+	}
+	for _, mark := range in.Marks {
+		if i := slices.IndexFunc(f.marks, func(had chat.Mark) bool { return had.Conversation == mark.Conversation }); i >= 0 {
+			f.marks[i].Seq = max(f.marks[i].Seq, mark.Seq)
+		} else {
+			f.marks = append(f.marks, mark)
+		}
+	}
+	n := f.skips.Extend(in.N)
+	if f.acked = max(f.acked, n); !in.Now {
+		f.note(Note{Kind: Acked, N: n}, out)
+	}
+	if f.Granted {
+		f.sendAck(in.Now, out)
+	}
+}
+
+// sendAck says all that is stored, so it may replace an acknowledgement that has not left yet.
+func (f *watched) sendAck(now bool, out *Output) {
+	out.Acks = append(out.Acks, replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.acked, Marks: slices.Clone(f.marks), Now: now})
+}
+
+func (m *Machine) closing(f *watched, c replica.Closing, out *Output) {
+	f.Sub, f.Granted = 0, false
+	switch {
+	case c.WentBack:
+		m.wentBack(f, &c, out)
+	case c.Why == replica.OtherHistory && m.cfg.FollowRestore && f.pos.Epoch != 0 && c.Pos.Epoch != f.pos.Epoch:
+		m.otherEpoch(f, c.Pos, out)
+	case c.Why == replica.Resume:
+		if c.By != "" {
+			f.note(Note{Kind: Limited, Closing: &c}, out)
+		}
+		m.tryNextServer(f, "resume", out)
+	default:
+		m.saw(c.Pos)
+		m.end(f, &c, out)
+	}
+}
+
+// tryNextServer asks it at once, or after a pause if all have been asked in vain.
+func (m *Machine) tryNextServer(f *watched, why string, out *Output) {
+	f.detach(out)
+	f.note(Note{Kind: Left, Why: why}, out)
+	f.tries++
+	f.Server = (f.Server + 1) % m.cfg.Servers
+	if rounds := f.tries / m.cfg.Servers; rounds > 0 {
+		f.deadline = m.now + BackOff(rounds)
+		return
+	}
+	m.attach(f, out)
+}
+
+func (m *Machine) tick(out *Output) {
+	for _, f := range m.feeds {
+		switch {
+		case m.now < f.deadline:
+		case f.Sub != 0:
+			m.tryNextServer(f, "no answer", out)
+		default:
+			m.attach(f, out)
+		}
+	}
+}
+
+func (f *watched) detach(out *Output) {
+	if f.Sub != 0 {
+		out.Detaches = append(out.Detaches, replica.Detach{Conn: replica.Conn(f.Server), Sub: f.Sub})
+	}
+	f.Sub, f.Granted = 0, false
+}
+
+func (m *Machine) end(f *watched, c *replica.Closing, out *Output) {
+	m.remove(f, out)
+	f.note(Note{Kind: Ended, Closing: c}, out)
+}
+
+func (m *Machine) endAtGap(f *watched, got uint64, out *Output) {
+	m.remove(f, out)
+	f.note(Note{Kind: Ended, Gap: &feed.Gap{Want: f.reader.Cursor + 1, Got: got}}, out)
+}
+
+func (m *Machine) remove(f *watched, out *Output) {
+	f.detach(out)
+	m.feeds = slices.DeleteFunc(m.feeds, func(other *watched) bool { return other == f })
+}
+
+func (f *watched) note(n Note, out *Output) {
+	n.Feed, n.Server, n.Anchor = f.name, f.Server, f.anchor
+	out.Notes = append(out.Notes, n)
+}

@@ -1,0 +1,132 @@
+package watch
+
+import (
+	"parley/core/feed"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// A restored cluster has a new epoch, and gives the numbers of lost events to new ones. A feed that follows it begins again, where
+// that cluster believes that the device stands.
+//
+// A cluster whose servers were all put back to an older copy keeps its epoch, and refuses the anchors that it lacks
+// (core/replica/rollback.go). A feed shows an anchor of its own, because a reader's cursor may be older or newer than the outbox.
+
+// Pos is the highest position that the device has seen.
+func (m *Machine) Pos() replica.Pos { return m.pos }
+
+// Crossings counts how often the device has gone on with another history, as far as its outbox has saved that.
+func (m *Machine) Crossings() uint64 { return m.crossings }
+
+// LastFed is the anchor for a reader that brings a cursor without one.
+func (m *Machine) LastFed() session.Anchor { return m.lastFed }
+
+// AfterRollback gives what LastFed becomes when the outbox follows a rollback. Without a check it could pass for an anchor of the
+// new history, so it becomes one that is in no log.
+func AfterRollback(lastFed session.Anchor) session.Anchor {
+	if lastFed.Check == 0 {
+		return session.Anchor{Index: 1 << 62}
+	}
+	return lastFed
+}
+
+// Outdated tells whether the device's epoch has superseded the given one.
+func (m *Machine) Outdated(epoch uint64) bool {
+	return epoch != 0 && m.pos.Epoch != 0 && epoch != m.pos.Epoch && !m.cfg.Session().Supersedes(epoch, m.pos.Epoch)
+}
+
+func replicaPos(p session.Pos) replica.Pos {
+	return replica.Pos{Epoch: p.Epoch, Index: raft.Index(p.Index)}
+}
+
+// saw raises the device's position. One that follows restores changes its epoch only with its outbox.
+func (m *Machine) saw(p replica.Pos) {
+	switch {
+	case p.Epoch == m.pos.Epoch:
+		m.pos.Index = max(m.pos.Index, p.Index)
+	case p.Epoch > m.pos.Epoch && (m.pos.Epoch == 0 || !m.cfg.FollowRestore):
+		m.pos, m.lastFed = p, session.Anchor{}
+	}
+}
+
+// saved follows the outbox, if that has reached another history.
+func (m *Machine) saved(in Saved, out *Output) {
+	out.Crossed = in.Crossings > m.crossings || m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch
+	switch {
+	case !out.Crossed:
+		return
+	case in.Pos.Epoch == m.pos.Epoch:
+		m.lastFed = AfterRollback(m.lastFed)
+	default:
+		m.lastFed = session.Anchor{}
+	}
+	m.pos, m.crossings = replicaPos(in.Pos), in.Crossings
+	for _, f := range m.feeds {
+		if f.pos.Epoch != 0 && m.cfg.Session().Supersedes(m.pos.Epoch, f.pos.Epoch) {
+			m.cross(f, m.pos, out)
+		}
+	}
+}
+
+// otherEpoch goes on after a server at pos has refused the feed because of its epoch.
+func (m *Machine) otherEpoch(f *watched, pos replica.Pos, out *Output) {
+	if !m.cfg.Session().Supersedes(pos.Epoch, f.pos.Epoch) {
+		out.PassOver = true
+		m.tryNextServer(f, "older epoch", out)
+		return
+	}
+	out.Read = true
+	m.cross(f, pos, out)
+}
+
+// cross has a feed begin again in the epoch of pos.
+func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
+	f.pos, f.crossed, f.begun, f.from.Cursor = pos, true, false, true
+	f.reader, f.skips, f.acked, f.marks = feed.Reader{}, feed.Skips{}, 0, nil
+	m.setAnchor(f, session.Anchor{})
+	m.tryNextServer(f, "restored", out)
+}
+
+// wentBack takes in that the cluster lacks what a feed has shown. A feed that has a cursor ends, because the numbers of its events
+// have been given to others.
+func (m *Machine) wentBack(f *watched, c *replica.Closing, out *Output) {
+	pos := m.cfg.Session().FeedPos()
+	m.pos.Index = min(m.pos.Index, raft.Index(pos.Index)) // the rest came from feeds
+	out.Read = true
+	if m.cfg.FollowRestore && f.lacksCursor() {
+		f.pos = m.pos
+		m.tryNextServer(f, "went back", out)
+		return
+	}
+	m.end(f, c, out)
+}
+
+// shownAnchor is what a feed shows when it attaches.
+func (m *Machine) shownAnchor(f *watched) session.Anchor {
+	pos, ofSession := m.cfg.Session().Shown()
+	switch {
+	case f.anchor.Index != 0:
+		return f.anchor
+	case f.pos.Epoch != m.pos.Epoch:
+		return session.Anchor{}
+	case f.reader.Cursor > 0 && m.lastFed.Index != 0:
+		return m.lastFed
+	case pos.Epoch != f.pos.Epoch:
+		return session.Anchor{}
+	}
+	return ofSession
+}
+
+// raiseAnchor takes in the check that came with a grant or an event.
+func (m *Machine) raiseAnchor(f *watched, pos replica.Pos, check uint64) {
+	if uint64(pos.Index) > f.anchor.Index && (check != 0 || f.anchor.Check == 0) {
+		m.setAnchor(f, session.Anchor{Index: uint64(pos.Index), Check: check})
+	}
+}
+
+func (m *Machine) setAnchor(f *watched, a session.Anchor) {
+	if f.anchor = a; f.pos.Epoch == m.pos.Epoch {
+		m.lastFed = a
+	}
+}

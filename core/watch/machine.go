@@ -1,0 +1,139 @@
+// Package watch is the client's side of feeds: a reader gets every event once and in order, whichever servers come and go.
+//
+// Its Machine decides which server is asked and when, what the request shows, what is acknowledged, and how a feed goes on after a
+// restore or a rollback. The Go client and the simulator both run it. Programs use Client.Watch of realnet/client.
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// Config is fixed for the life of a Machine.
+type Config struct {
+	Servers       int
+	FollowRestore bool           // as in session.ClientConfig
+	LastFed       session.Anchor // what Machine.LastFed gave in the device's last life
+
+	// Session gives the device's present machine for commands, which knows the history that the device follows. It is only read.
+	Session func() *session.Client
+}
+
+// Machine runs all feeds of one device.
+type Machine struct {
+	cfg     Config
+	now     time.Duration
+	feeds   []*watched
+	lastSub uint64
+
+	pos       replica.Pos    // the highest that the device has seen, in replies and in feeds
+	crossings uint64         // that the outbox has saved
+	lastFed   session.Anchor // of the feed that got something last, in the epoch of pos
+}
+
+// New makes a machine without feeds. The session must have been made of its outbox just now.
+func New(cfg Config) *Machine {
+	s := cfg.Session()
+	return &Machine{cfg: cfg, pos: replicaPos(s.Pos()), crossings: s.History().Crossings, lastFed: cfg.LastFed}
+}
+
+// Step takes one input. It never blocks and never fails.
+func (m *Machine) Step(now time.Duration, in Input, out *Output) {
+	m.now = now
+	*out = Output{Detaches: out.Detaches[:0], Attaches: out.Attaches[:0], Acks: out.Acks[:0], Notes: out.Notes[:0]}
+	switch in := in.(type) {
+	case Start:
+		m.start(in, out)
+	case Stop:
+		if f := m.named(in.Feed); f != nil {
+			m.remove(f, out)
+		}
+	case Ack:
+		if f := m.named(in.Feed); f != nil {
+			f.ack(in, out)
+		}
+	case Attached:
+		if f := m.subscribed(in.Sub); f != nil {
+			m.attached(f, replica.Attached(in), out)
+		}
+	case Push:
+		if f := m.subscribed(in.Sub); f != nil {
+			m.push(f, (*replica.Push)(&in), out)
+		}
+	case Closing:
+		if f := m.subscribed(in.Sub); f != nil {
+			m.closing(f, replica.Closing(in), out)
+		}
+	case Tick:
+		m.tick(out)
+	case ServerDown:
+		for _, f := range m.dropSubscriptions(in.Server) {
+			m.tryNextServer(f, "connection lost", out)
+		}
+	case Move:
+		for _, f := range m.dropSubscriptions(in.From) {
+			f.note(Note{Kind: Left, Why: "server silent"}, out)
+			f.Server = in.To
+			m.attach(f, out)
+		}
+	case Saw:
+		if in.Code != string(replica.WrongEpoch) || in.Pos.Epoch != m.pos.Epoch { // else it is of a history that went back
+			m.saw(in.Pos)
+		}
+	case Saved:
+		m.saved(in, out)
+	}
+}
+
+// Deadline is when a Tick is next worth a step, or session.Never.
+func (m *Machine) Deadline() time.Duration {
+	at := session.Never
+	for _, f := range m.feeds {
+		at = min(at, f.deadline)
+	}
+	return at
+}
+
+// Subscription is a feed's stay at one server.
+type Subscription struct {
+	Server  int
+	Sub     uint64 // no two of a machine have the same; 0: the feed pauses or has ended
+	Granted bool
+}
+
+// Subscription says where a feed is.
+func (m *Machine) Subscription(feed uint64) Subscription {
+	if f := m.named(feed); f != nil {
+		return f.Subscription
+	}
+	return Subscription{}
+}
+
+func (m *Machine) named(name uint64) *watched {
+	return m.find(func(f *watched) bool { return f.name == name })
+}
+
+func (m *Machine) subscribed(sub uint64) *watched {
+	return m.find(func(f *watched) bool { return f.Sub == sub && sub != 0 })
+}
+
+func (m *Machine) find(is func(*watched) bool) *watched {
+	if i := slices.IndexFunc(m.feeds, is); i >= 0 {
+		return m.feeds[i]
+	}
+	return nil
+}
+
+// dropSubscriptions forgets those at a server, and gives their feeds.
+func (m *Machine) dropSubscriptions(server int) (feeds []*watched) {
+	for _, f := range m.feeds {
+		if f.Sub != 0 && f.Server == server {
+			f.Sub, f.Granted = 0, false
+			feeds = append(feeds, f)
+		}
+	}
+	return feeds
+}

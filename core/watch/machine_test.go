@@ -1,0 +1,111 @@
+package watch
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// line is an input, and the output that it must give, in words. A Tick comes at the deadline.
+type line struct {
+	in   Input
+	want string
+}
+
+// play runs a script on a device that knows two servers, and stands at entry 10 of epoch 2.
+func play(t *testing.T, follow bool, script []line) {
+	t.Helper()
+	s := session.NewClient(session.ClientConfig{Servers: 2, FollowRestore: follow, Void: []byte{1}},
+		session.ClientRecovered{NextDSeq: 2, Through: 1, Pos: session.Pos{Epoch: 2, Index: 10}}, 0)
+	m := New(Config{Servers: 2, FollowRestore: follow, Session: func() *session.Client { return s }})
+	var now time.Duration
+	var out Output
+	for i, l := range script {
+		if _, tick := l.in.(Tick); tick {
+			now = m.Deadline()
+		}
+		if m.Step(now, l.in, &out); words(&out) != l.want {
+			t.Fatalf("line %d, %T: got %q, want %q", i+1, l.in, words(&out), l.want)
+		}
+	}
+}
+
+func words(out *Output) string {
+	var list []string
+	say := func(when bool, format string, args ...any) {
+		if when {
+			list = append(list, fmt.Sprintf(format, args...))
+		}
+	}
+	for _, n := range out.Notes {
+		list = append(list, strings.Fields("began resumed delivered skipped acked limited left ended")[n.Kind-1])
+	}
+	for _, d := range out.Detaches {
+		say(true, "detach s%d", d.Conn)
+	}
+	for _, a := range out.Attaches {
+		say(a.FromCursor, "ask s%d at %d/%d", a.Conn, a.Pos.Epoch, a.Pos.Index)
+		say(!a.FromCursor, "ask s%d at %d/%d after %d", a.Conn, a.Pos.Epoch, a.Pos.Index, a.After)
+	}
+	for _, a := range out.Acks {
+		say(true, "ack %d", a.N)
+	}
+	say(out.Read, "read")
+	say(out.PassOver, "pass over")
+	return strings.Join(list, ", ")
+}
+
+func at(epoch, index uint64) replica.Pos { return replicaPos(session.Pos{Epoch: epoch, Index: index}) }
+
+func event(sub, n uint64) Push {
+	return Push{Sub: sub, Event: chat.Event{N: n, Kind: chat.MessageEvent}, Pos: at(2, 10+n)}
+}
+
+// A feed asks the servers in turn, pauses after a round, drops what is late or repeated, and ends at a gap.
+func TestFeedResumesAtTheNextServer(t *testing.T) {
+	play(t, false, []line{
+		{Start{From: From{Cursor: true}}, "ask s0 at 2/10"},
+		{Attached{Sub: 1, After: 4, Pos: at(2, 10)}, "began"},
+		{event(1, 5), "delivered"},
+		{ServerDown{0}, "left, ask s1 at 2/15 after 5"},
+		{event(1, 6), ""},
+		{Ack{N: 5}, "acked"},
+		{Tick{}, "left, detach s1"},
+		{Tick{}, "ask s0 at 2/15 after 5"},
+		{Attached{Sub: 3, After: 5, Pos: at(2, 15)}, "resumed, ack 5"},
+		{event(3, 5), ""},
+		{event(3, 7), "ended, detach s0"},
+	})
+}
+
+// A feed passes over a server of an older epoch, and begins again in a newer one. It acknowledges no old event there.
+func TestFeedFollowsARestore(t *testing.T) {
+	play(t, true, []line{
+		{Start{From: From{After: 4}}, "ask s0 at 2/10 after 4"},
+		{Closing{Sub: 1, Why: replica.OtherHistory, Pos: at(1, 50)}, "left, ask s1 at 2/10 after 4, pass over"},
+		{Attached{Sub: 2, After: 4, Pos: at(2, 10)}, "began"},
+		{Ack{N: 4}, "acked, ack 4"},
+		{Move{1, 0}, "left, ask s0 at 2/10 after 4"},
+		{Closing{Sub: 3, Why: replica.OtherHistory, Pos: at(3, 7)}, "left, ask s1 at 3/7, read"},
+		{Attached{Sub: 4, After: 2, Pos: at(3, 7)}, "began"},
+		{Ack{N: 4}, ""},
+	})
+}
+
+// After a rollback a feed with a cursor ends. One without shows the lost position until the outbox has left it.
+func TestFeedAfterARollback(t *testing.T) {
+	play(t, true, []line{
+		{Start{From: From{After: 4}}, "ask s0 at 2/10 after 4"},
+		{Closing{Sub: 1, WentBack: true}, "ended, read"},
+		{Start{From: From{Cursor: true}}, "ask s0 at 2/10"},
+		{Closing{Sub: 2, WentBack: true}, "left, ask s1 at 2/10, read"},
+		{Saved{session.Pos{Epoch: 2, Index: 7}, 1}, ""},
+		{Closing{Sub: 3, WentBack: true}, "left, read"},
+		{Tick{}, "ask s0 at 2/7"},
+	})
+}
