@@ -68,6 +68,7 @@ var rooms = []room{
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
 	{name: "core/watch", ours: machines, std: coreStd},
+	{name: "core/successor", ours: "core/raft core/replica", std: coreStd},
 	// A contract for stores, run by their tests: it needs testing, and goroutines to test with.
 	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
 		std: coreStd + " math sync sync/atomic testing", tests: rapid},
@@ -85,7 +86,7 @@ var rooms = []room{
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("disk"), std: simStd},
-	{name: "sim/internal/world", ours: ofSim("restores timing describe disk view coverage tape crowd chatmodel check result") + "core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
+	{name: "sim/internal/world", ours: ofSim("restores timing describe disk view coverage tape crowd chatmodel check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
@@ -140,7 +141,7 @@ var rooms = []room{
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
-		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
+		machines + " core/successor realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -20,6 +19,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/successor"
 	"parley/realnet/internal/contact"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/succession"
@@ -27,7 +27,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// A cluster and its successor, from both sides. Package succession has the proof and the rules.
+// A cluster and its successor, from both sides. Package succession has the proof, and core/successor decides for the old server.
 //
 // An old server asks who is at the address of each member that it has no link with, first before it makes any link. A successor
 // calls the old servers, because it may have a new address. An old server that finds a proof good asks the other members whether
@@ -133,13 +133,10 @@ type lineage struct {
 	wire.UnimplementedSuccessionServer
 	*Server
 
-	checked chan struct{} // closed when no successor was found at the start: links may be made
-	ledAt   atomic.Int64  // when it last knew a leader, in the machine's time; 0: not in this life
-	leader  atomic.Bool   // it knew one when it last looked
-
-	deciding sync.RWMutex // read-locked by who may be about to stop the server
+	checked chan struct{} // closed when the check at the start is over, or the server has stopped
 
 	mu       sync.Mutex
+	rule     *successor.Machine
 	record   succession.Record
 	returned map[string]time.Duration // when an old server was last met, by its topic
 }
@@ -186,7 +183,10 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 	member := string(r.GetCluster()) == string(l.home.Cluster[:]) && l.isMember(conn.shown())
 	switch {
 	case len(r.GetProof()) == 0 && member:
-		return &wire.MeetReply{Running: l.leader.Load(), Checked: l.isChecked()}, nil
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		own := l.rule.Status()
+		return &wire.MeetReply{Running: own.Running, Checked: own.Checked}, nil
 	case len(r.GetProof()) == 0 || l.home.ancestor(hex.EncodeToString(r.GetCluster())) != nil:
 		return &wire.MeetReply{Proof: l.greetAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
 	}
@@ -199,7 +199,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		return nil, status.Error(codes.PermissionDenied, err.Error())
 	}
 	if member && r.GetAsks() {
-		return &wire.MeetReply{Objects: !l.judge(p, r.GetAtMember())}, nil
+		return &wire.MeetReply{Objects: l.step(successor.Asked(l.describe(p, r.GetAtMember())), p).Objects}, nil
 	}
 	return &wire.MeetReply{Objects: !l.consider(ctx, p, member && r.GetAtMember())}, nil
 }
@@ -254,6 +254,7 @@ func (l *lineage) open() (err error) {
 			tellStopped(l.home, keys, l.record.StoppedBy)
 		}
 	}
+	l.rule = successor.New(successor.Config{Cluster: l.home.id(), Self: l.home.ID, Dismissed: l.record.Dismissed})
 	return err
 }
 
@@ -290,70 +291,69 @@ func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetReq
 	return answers
 }
 
-const (
-	// At its start a server waits so long for the call of a successor, if a member is missing and no other has waited already …
-	awaitCall = time.Second
-	// … and at most so long for an address that does not answer.
-	checkWithin = 2 * time.Second
-
-	electionWithin = 10 * time.Second // a cluster without a leader counts as running for so long
-)
-
-// watchMembers asks who is at the addresses of members that have no link. It ends the check at the start.
-func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
-	type answer struct {
-		id raft.ID
-		met
+// step gives the machine an input, and stores what it decides. p is the proof that the input is about, if any.
+func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.Output) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rule.Step(l.now(), in, &out)
+	if out.Dismiss {
+		l.log.Warn("a cluster that was made from this one's data runs beside it. It counts as a trial, and this server goes on",
+			"address", p.Successor.Address, "epoch", p.Successor.Epoch)
+		l.record.Dismissed = append(l.record.Dismissed, p.Successor.Cluster)
+		l.keep()
 	}
-	answers, asking, last := make(chan answer), map[raft.ID]bool{}, map[raft.ID]met{}
-	began, again := l.now(), time.NewTimer(0)
-	defer again.Stop()
+	if out.Stop {
+		l.record.StoppedBy = p.Bytes
+		l.keep()
+		l.fail("serve as "+NodeName(l.home.ID), supersededBy(p))
+	}
+	if (out.Begin || out.Stop) && !l.isChecked() {
+		close(l.checked)
+	}
+	return out
+}
+
+func (l *lineage) untilTick() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rule.Deadline() - l.now()
+}
+
+// watchMembers ticks the machine, and asks who is at the addresses of members that have no link.
+func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
+	answers, leaders, asking := make(chan successor.Met), make(chan successor.Leader, 1), map[raft.ID]bool{}
 	for {
-		if !l.isChecked() && l.mayBegin(last, l.now()-began) {
-			l.deciding.Lock()
-			close(l.checked)
-			l.deciding.Unlock()
-		}
 		select {
-		case a := <-answers:
-			asking[a.id], last[a.id] = false, a.met
-			continue
-		case <-again.C:
+		case m := <-answers:
+			asking[m.Member] = false
+			l.step(m, nil)
+		case in := <-leaders:
+			l.step(in, nil)
+		case <-time.After(l.untilTick()):
 		case <-ctx.Done():
 			return
 		}
-		again.Reset(awaitCall / 10)
-		if l.isChecked() {
-			again.Reset(time.Second)
-			l.noteLeader()
+		peers := *l.roster.peers.Load()
+		known := slices.ContainsFunc(slices.Collect(maps.Keys(peers)), func(id raft.ID) bool { return l.witness.of(id).Boot != 0 })
+		if !l.step(successor.Tick{Peers: len(peers), Known: known}, nil).Look {
+			continue
 		}
-		for id, p := range *l.roster.peers.Load() {
+		if l.isChecked() {
+			l.askLeader(leaders)
+		}
+		for id, p := range peers {
 			if asking[id] || p.main.linked.Load() != nil || l.isChecked() && p.trouble() == "" {
 				continue
 			}
 			asking[id] = true
 			calls.Go(func() {
 				select {
-				case answers <- answer{id, l.askMember(ctx, p)}:
+				case answers <- l.askMember(ctx, p):
 				case <-ctx.Done():
 				}
 			})
 		}
 	}
-}
-
-// mayBegin says that the check at the start is over, given what was last met at the address of each member.
-func (l *lineage) mayBegin(last map[raft.ID]met, waited time.Duration) bool {
-	peers := *l.roster.peers.Load()
-	known := slices.ContainsFunc(slices.Collect(maps.Keys(peers)), func(id raft.ID) bool { return l.witness.of(id).Boot != 0 })
-	present, running, checked := 0, false, false
-	for id, m := range last {
-		if m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(id), m.key) {
-			present, running, checked = present+1, running || m.reply.GetRunning(), checked || m.reply.GetChecked()
-		}
-	}
-	allAsked := len(last) >= len(peers)
-	return !known || running || waited >= checkWithin || allAsked && (present == len(last) || checked || waited >= awaitCall)
 }
 
 func (l *lineage) isChecked() bool {
@@ -390,45 +390,32 @@ func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) 
 	return run(ctx)
 }
 
-func (l *lineage) noteLeader() {
+// askLeader has the replica's goroutine answer. That must not wait for l.mu, which is held while the disk works.
+func (l *lineage) askLeader(answer chan<- successor.Leader) {
 	l.post(happening{reached: func() {
-		if l.leader.Store(l.machine.Role().Leader != 0); l.leader.Load() {
-			l.ledAt.Store(int64(l.now()))
+		select {
+		case answer <- successor.Leader{Known: l.machine.Role().Leader != 0}:
+		default:
 		}
 	}})
 }
 
 // askMember finds out who is at a member's address, and considers it if it is a successor.
-func (l *lineage) askMember(ctx context.Context, p *peer) met {
+func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 	m := meet(ctx, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
 	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
 		l.consider(ctx, proof, true)
 	}
-	return m
+	return successor.Met{Member: p.id, Present: m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(p.id), m.key),
+		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
 }
 
-// judge says whether a proof would stop this server. It writes down a dismissal.
-func (l *lineage) judge(p *succession.Proof, atMember bool) bool {
+// describe adds to a proof what this server knows of its signer.
+func (l *lineage) describe(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
-	v := succession.View{Cluster: l.home.id(), Self: l.home.ID, Seen: l.witness.of(g.Signer), AtMember: atMember}
-	v.Member = l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey() || l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
-	switch at := time.Duration(l.ledAt.Load()); {
-	case l.leader.Load():
-		v.Majority = succession.Running
-	case at != 0 && l.now() < at+electionWithin:
-		v.Majority = succession.Lately
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	v.Dismissed = slices.Contains(l.record.Dismissed, p.Successor.Cluster)
-	verdict := succession.Judge(p, v)
-	if verdict == succession.Dismiss {
-		l.log.Warn("a cluster that was made from this one's data runs beside it. It counts as a trial, and this server goes on",
-			"address", p.Successor.Address, "epoch", p.Successor.Epoch)
-		l.record.Dismissed = append(l.record.Dismissed, p.Successor.Cluster)
-		l.keep()
-	}
-	return verdict == succession.Stop
+	member := l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey() || l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
+	return successor.Proof{Of: g.Cluster, By: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
+		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
 }
 
 func (l *lineage) keep() {
@@ -437,32 +424,24 @@ func (l *lineage) keep() {
 	}
 }
 
-// consider stops this server for good, if the proof is good and no member objects. It says whether it has.
+// consider shows the machine a proof, and carries out its poll. It says whether the server has stopped.
 func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bool) bool {
-	if !l.judge(p, atMember) {
+	polled := successor.Polled{Poll: l.step(successor.Shown(l.describe(p, atMember)), p).Poll}
+	if polled.Poll == 0 {
 		return false
 	}
-	l.deciding.RLock()
-	defer l.deciding.RUnlock()
 	// The answers count even if the caller hangs up: silence is taken for consent.
 	question := &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: p.Bytes, AtMember: atMember, Asks: true}
 	for id, m := range meetMembers(context.WithoutCancel(ctx), l.home, l.keys, question) {
-		if m.reply.GetObjects() || id == p.Grant.Signer && p.Grant.InPlace != nil { // the signer lives, whatever its version
-			return false
-		}
+		polled.Answers = append(polled.Answers, successor.Answer{Member: id, Objects: m.reply.GetObjects()})
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.record.StoppedBy = p.Bytes
-	l.keep()
-	l.fail("serve as "+NodeName(l.home.ID), supersededBy(p))
-	return true
+	return l.step(polled, p).Stop
 }
 
 // ---- The successor.
 
 const (
-	callEvery  = awaitCall / 3 // while nobody answers …
+	callEvery  = successor.CallEvery // while nobody answers …
 	eagerFor   = 7 * 24 * time.Hour
 	callRarely = time.Minute     // … and once this server has run for eagerFor
 	callAgain  = 2 * time.Second // when somebody has answered

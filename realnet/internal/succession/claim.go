@@ -1,4 +1,4 @@
-// Package succession proves to the servers of an old cluster that a new one has taken its place, and decides whether they stop.
+// Package succession proves to the servers of an old cluster that a new one has taken its place. core/successor decides whether they stop.
 //
 // A member of the old cluster signs a Claim with its own key: when it is recovered, or when it gives a backup. The claim names a
 // second key, the heir's, which goes to the new cluster. With that key each new server signs a Proof, which names the key that it
@@ -40,10 +40,12 @@ type Position struct {
 	Last raft.Index `json:"last"`
 }
 
-// covers says that the store held all that the server by has seen of it.
-func (p *Position) covers(by raft.ID, seen *replica.Seen) bool {
-	kept := replica.Kept{Boot: p.Boot, Hard: raft.Hard{Term: p.Term, Vote: raft.ID(p.Vote)}, Last: p.Last}
-	return kept.Forgot(by, seen, nil) == ""
+// Kept converts the position. It gives nil for nil.
+func (p *Position) Kept() *replica.Kept {
+	if p == nil {
+		return nil
+	}
+	return &replica.Kept{Boot: p.Boot, Hard: raft.Hard{Term: p.Term, Vote: raft.ID(p.Vote)}, Last: p.Last}
 }
 
 // SignerKey is the key by which the old cluster knows the signer.
@@ -134,7 +136,7 @@ func (c *Claim) Prove(s Successor) []byte {
 	return text
 }
 
-// Proof is a grant and a successor whose signatures are right. Whether the signer is a member is for Judge to say.
+// Proof is a grant and a successor whose signatures are right. Whether the signer is a member is for the old server to say.
 type Proof struct {
 	Grant     Grant
 	Successor Successor

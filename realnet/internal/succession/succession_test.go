@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"testing"
 
+	"parley/core/raft"
 	"parley/core/replica"
 )
 
@@ -16,38 +17,11 @@ func claimOf(at *Position) *Claim {
 	return new(DecodeClaim(c.Encode()))
 }
 
-// A recovery stops the old cluster from anywhere. A backup, a copy or a clone does so only in the place of a cluster that is down.
-func TestJudge(t *testing.T) {
-	recovered := &Position{Boot: 2, Term: 5, Last: 9}
-	for _, c := range []struct {
-		name  string
-		at    *Position
-		alter func(*View)
-		want  Verdict
-	}{
-		{"recovered", recovered, func(*View) {}, Stop},
-		{"recovered behind a partition", recovered, func(v *View) { v.Majority = Running }, Stop},
-		{"of another cluster", recovered, func(v *View) { v.Cluster = "other" }, Ignore},
-		{"signed by a removed server", recovered, func(v *View) { v.Member, v.AtMember = false, true }, Ignore},
-		{"dismissed before", recovered, func(v *View) { v.Dismissed, v.AtMember = true, true }, Ignore},
-		{"a clone of this server", recovered, func(v *View) { v.Self = 3 }, Dismiss},
-		{"a clone of one that has restarted", recovered, func(v *View) { v.Seen.Boot++ }, Ignore},
-		{"a clone of one that has acknowledged more", recovered, func(v *View) { v.Seen.Acked++ }, Ignore},
-		{"an older image at its old address", recovered, func(v *View) { v.Seen.Boot, v.AtMember = 7, true }, Stop},
-		{"a backup elsewhere", nil, func(*View) {}, Ignore},
-		{"a backup at a member's address", nil, func(v *View) { v.AtMember = true }, Stop},
-		{"this server's backup there", nil, func(v *View) { v.AtMember, v.Self = true, 3 }, Stop},
-		{"a backup there during an election", nil, func(v *View) { v.AtMember, v.Majority = true, Lately }, Ignore},
-		{"a backup there while the cluster runs", nil, func(v *View) { v.AtMember, v.Majority = true, Running }, Dismiss},
-	} {
-		p, err := Verify(claimOf(c.at).Prove(Successor{Cluster: "new"}))
-		if err != nil {
-			t.Fatalf("%s: %v", c.name, err)
-		}
-		v := View{Cluster: "old", Self: 1, Member: true, Seen: replica.Seen{Boot: 2, Term: 5, In: 5, Acked: 9}}
-		if c.alter(&v); Judge(p, v) != c.want {
-			t.Errorf("%s: verdict %d, want %d", c.name, Judge(p, v), c.want)
-		}
+// The position of a recovered store reaches the old server as it was signed.
+func TestProofKeepsItsPosition(t *testing.T) {
+	p, err := Verify(claimOf(&Position{Boot: 2, Term: 5, Vote: 3, Last: 9}).Prove(Successor{Cluster: "new"}))
+	if err != nil || *p.Grant.InPlace.Kept() != (replica.Kept{Boot: 2, Hard: raft.Hard{Term: 5, Vote: 3}, Last: 9}) {
+		t.Errorf("proof %+v, error %v", p, err)
 	}
 }
 

@@ -56,6 +56,7 @@ func Features() []world.Feature {
 		world.ErasureFaults(),
 		importsFeature(),
 		programsFeature(),
+		world.Successors(),
 	}
 }
 

@@ -1,0 +1,174 @@
+// Package successor decides whether an old server stops for good, because a restored or recovered cluster has taken the place of its
+// own. It must stop, or people would write in two clusters. But a drill with a backup or a copy must never stop the live cluster.
+//
+// A server looks for a successor before it makes any link, and goes on looking while a member is missing. If it finds a proof good, it
+// polls the other members, and stops unless one objects. The server and the simulator both run this Machine; programs have no use for it.
+package successor
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// CallEvery is how often a successor must call an old server that does not answer, so that the check at its start meets a call.
+const CallEvery = awaitCall / 3
+
+const (
+	// At its start a server waits so long for the call of a successor, if a member is missing and no other has waited already …
+	awaitCall = time.Second
+	// … and at most so long for an address that does not answer.
+	checkWithin = 2 * time.Second
+
+	lookEvery      = time.Second      // after that check
+	electionWithin = 10 * time.Second // a cluster without a leader may be in an ordinary election for so long
+)
+
+// Config is what a server starts with.
+type Config struct {
+	Cluster   string
+	Self      raft.ID
+	Dismissed []string // clusters that it has taken for drills
+}
+
+// Machine is one old server, in one life.
+type Machine struct {
+	cfg    Config
+	phase  phase
+	began  time.Duration // the check at the start
+	lookAt time.Duration
+	tick   Tick  // the last one
+	met    []Met // the last of each member
+
+	hasLeader     bool
+	electingUntil time.Duration // 0: it has known no leader in this life
+
+	polls    []poll // the open ones, oldest first
+	lastPoll uint64
+	awaited  uint64 // the last poll that began during the check
+}
+
+type phase uint8
+
+const (
+	starting phase = iota // before the first Tick
+	checking
+	deciding // the check is over but for its polls
+	serving
+	stopped
+)
+
+type poll struct {
+	id        uint64
+	recovered raft.ID // the member that is gone if the proof is true; 0: none
+}
+
+// New makes the machine of a server that has not stopped for good.
+func New(cfg Config) *Machine {
+	cfg.Dismissed = slices.Clone(cfg.Dismissed)
+	return &Machine{cfg: cfg}
+}
+
+// Deadline is when the next Tick is due.
+func (m *Machine) Deadline() time.Duration { return m.lookAt }
+
+// Status is for the Met of other members.
+func (m *Machine) Status() Status { return Status{Running: m.hasLeader, Checked: m.phase == serving} }
+
+// Step takes one input. It never blocks and never fails.
+func (m *Machine) Step(now time.Duration, in Input, out *Output) {
+	*out = Output{}
+	switch in := in.(type) {
+	case Tick:
+		if m.phase == starting {
+			m.phase, m.began = checking, now
+		}
+		if m.tick, out.Look = in, now >= m.lookAt; out.Look {
+			m.lookAt = now + m.lookInterval()
+		}
+	case Leader:
+		if m.hasLeader = in.Known; in.Known {
+			m.electingUntil = now + electionWithin
+		}
+	case Met:
+		m.met = append(slices.DeleteFunc(m.met, func(old Met) bool { return old.Member == in.Member }), in)
+	case Shown:
+		if m.wouldStop(now, Proof(in), out) {
+			m.beginPoll(Proof(in), out)
+		}
+	case Asked:
+		out.Objects = !m.wouldStop(now, Proof(in), out)
+	case Polled:
+		m.endPoll(in, out)
+	}
+	if m.phase == checking && m.checkIsOver(now-m.began) {
+		m.phase, m.awaited = deciding, m.lastPoll
+	}
+	if m.phase == deciding && (len(m.polls) == 0 || m.polls[0].id > m.awaited) {
+		m.phase, out.Begin = serving, true
+	}
+}
+
+func (m *Machine) lookInterval() time.Duration {
+	if m.phase < serving {
+		return awaitCall / 10
+	}
+	return lookEvery
+}
+
+func (m *Machine) checkIsOver(waited time.Duration) bool {
+	present, running, checked := 0, false, false
+	for _, met := range m.met {
+		if met.Present {
+			present, running, checked = present+1, running || met.Status.Running, checked || met.Status.Checked
+		}
+	}
+	allAsked := len(m.met) >= m.tick.Peers
+	return !m.tick.Known || running || waited >= checkWithin || allAsked && (present == len(m.met) || checked || waited >= awaitCall)
+}
+
+// wouldStop judges a proof. One that is not dismissed is judged anew when it comes again.
+//
+// A member that was recovered in its own directory has left the cluster, so its word counts from anywhere. Anybody can try out a
+// backup or a copy. That counts only if it has taken a member's address, and the old cluster does not run.
+func (m *Machine) wouldStop(now time.Duration, p Proof, out *Output) bool {
+	switch {
+	case p.Of != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.By):
+	case p.InPlace != nil && p.Signer == m.cfg.Self: // of a clone of this server's disk
+		m.dismiss(p, out)
+	case p.InPlace != nil && p.InPlace.Forgot(m.cfg.Self, &p.Seen, nil) == "": // else the signer has lived on, and it was a clone
+		return true
+	case !p.AtMember:
+	case m.hasLeader:
+		m.dismiss(p, out)
+	default:
+		return now >= m.electingUntil
+	}
+	return false
+}
+
+func (m *Machine) dismiss(p Proof, out *Output) {
+	m.cfg.Dismissed, out.Dismiss = append(m.cfg.Dismissed, p.By), true
+}
+
+func (m *Machine) beginPoll(p Proof, out *Output) {
+	m.lastPoll++
+	next := poll{id: m.lastPoll}
+	if p.InPlace != nil {
+		next.recovered = p.Signer
+	}
+	m.polls, out.Poll = append(m.polls, next), next.id
+}
+
+// endPoll takes silence for consent. Any answer of a member that is said to be recovered is an objection, whatever its version.
+func (m *Machine) endPoll(in Polled, out *Output) {
+	i := slices.IndexFunc(m.polls, func(p poll) bool { return p.id == in.Poll })
+	if i < 0 {
+		return
+	}
+	if !slices.ContainsFunc(in.Answers, func(a Answer) bool { return a.Objects || a.Member == m.polls[i].recovered }) {
+		m.phase, out.Stop = stopped, true
+	}
+	m.polls = slices.Delete(m.polls, i, i+1)
+}

@@ -1,0 +1,67 @@
+package successor
+
+import (
+	"testing"
+	"time"
+
+	"parley/core/replica"
+)
+
+func step(m *Machine, now time.Duration, in Input) (out Output) {
+	m.Step(now, in, &out)
+	return out
+}
+
+// A recovery stops the old cluster from anywhere. A backup, a copy or a clone does so only in the place of a cluster that is down.
+func TestWhichProofsStopAServer(t *testing.T) {
+	recovered := &replica.Kept{Boot: 2, Last: 9}
+	recovered.Hard.Term = 5
+	ignore, dismiss, stop := Output{}, Output{Dismiss: true}, Output{Poll: 1}
+	running, electing := []Leader{{true}}, []Leader{{true}, {false}}
+	for _, c := range []struct {
+		name    string
+		at      *replica.Kept
+		leaders []Leader
+		alter   func(*Proof)
+		want    Output
+	}{
+		{"recovered", recovered, nil, func(*Proof) {}, stop},
+		{"recovered behind a partition", recovered, running, func(*Proof) {}, stop},
+		{"of another cluster", recovered, nil, func(p *Proof) { p.Of = "other" }, ignore},
+		{"signed by a removed server", recovered, nil, func(p *Proof) { p.Member, p.AtMember = false, true }, ignore},
+		{"dismissed before", recovered, nil, func(p *Proof) { p.By, p.AtMember = "drill", true }, ignore},
+		{"a clone of this server", recovered, nil, func(p *Proof) { p.Signer = 1 }, dismiss},
+		{"a clone of one that has restarted", recovered, nil, func(p *Proof) { p.Seen.Boot++ }, ignore},
+		{"a clone of one that has acknowledged more", recovered, nil, func(p *Proof) { p.Seen.Acked++ }, ignore},
+		{"an older image at its old address", recovered, nil, func(p *Proof) { p.Seen.Boot, p.AtMember = 7, true }, stop},
+		{"a backup elsewhere", nil, nil, func(*Proof) {}, ignore},
+		{"a backup at a member's address", nil, nil, func(p *Proof) { p.AtMember = true }, stop},
+		{"this server's backup there", nil, nil, func(p *Proof) { p.AtMember, p.Signer = true, 1 }, stop},
+		{"a backup there during an election", nil, electing, func(p *Proof) { p.AtMember = true }, ignore},
+		{"a backup there while the cluster runs", nil, running, func(p *Proof) { p.AtMember = true }, dismiss},
+	} {
+		m := New(Config{Cluster: "old", Self: 1, Dismissed: []string{"drill"}})
+		for _, in := range c.leaders {
+			step(m, 0, in)
+		}
+		p := Proof{Of: "old", By: "new", Signer: 3, InPlace: c.at, Member: true, Seen: replica.Seen{Boot: 2, Term: 5, In: 5, Acked: 9}}
+		c.alter(&p)
+		if got := step(m, time.Second, Shown(p)); got != c.want {
+			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
+// A server waits for the polls that began during its check, and not for later ones: those could follow each other for ever.
+func TestStartWaitsForItsPolls(t *testing.T) {
+	m, tick, shown := New(Config{Self: 1}), Tick{Peers: 2, Known: true}, Shown{Member: true, AtMember: true}
+	step(m, 0, tick)
+	first := step(m, 0, shown).Poll
+	if step(m, checkWithin, tick).Begin {
+		t.Error("it begins while it polls")
+	}
+	step(m, checkWithin, shown)
+	if got := step(m, checkWithin, Polled{first, []Answer{{Member: 2, Objects: true}}}); got != (Output{Begin: true}) {
+		t.Errorf("after an objection: %+v", got)
+	}
+}

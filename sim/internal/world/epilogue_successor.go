@@ -1,0 +1,275 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/successor"
+	"parley/sim/plan"
+)
+
+// Another cluster is made of this one's data, and meets its servers. Each scene knows how that came about, and so whether they must
+// stop for good or must not. Leaders, stores and what peers have seen of them are those of the world's replicas. The other cluster
+// is only its calls and its proof, without signatures.
+
+// Successor is the fault that has such scenes follow the world. Its Arg is the number of the first.
+const Successor plan.FaultKind = "successor"
+
+const scenesPerWorld = 3
+
+// Successors is the feature of old servers that meet a successor or a drill.
+func Successors() Feature {
+	is := func(f plan.Fault) bool { return f.Kind == Successor }
+	return Feature{
+		Name:   "successors",
+		Faults: []FaultType{{plan.FaultSpec{Kind: Successor, Aim: aServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}}},
+		Marks:  []plan.Mark{StoppedForGood, OutlivedDrill},
+		Mix: func(p *plan.Plan, r *plan.Roll) {
+			if r.UpTo(3) == 0 {
+				p.Faults = slices.Insert(p.Faults, 0, plan.Fault{ID: plan.HashText(string(Successor)) >> 16, Kind: Successor, On: "n1", Arg: r.Next() >> 48})
+			}
+		},
+		Epilogue: &Epilogue{
+			Due: func(w *World) bool { return slices.ContainsFunc(w.pinned, is) },
+			Run: func(w *World) { w.meetSuccessors(w.pinned[slices.IndexFunc(w.pinned, is)].Arg) },
+		},
+	}
+}
+
+// The marks of scenes.
+const (
+	StoppedForGood plan.Mark = "old server stopped for good"
+	OutlivedDrill  plan.Mark = "cluster outlived a drill"
+)
+
+type successorScene struct {
+	w       *World
+	roll    *plan.Roll
+	story   string
+	servers []*oldServer // in a random order
+	signer  *oldServer   // the first
+	proof   successor.Proof
+	address *oldServer // whose address the other cluster has taken; nil: nobody's
+
+	replaced bool // the other cluster is a successor by now, so servers may stop, and none may begin
+}
+
+func (w *World) meetSuccessors(first uint64) {
+	if !w.canFailOver() || len(w.standing()) < len(w.members()) {
+		return
+	}
+	scenes := []struct {
+		story string
+		play  func(*successorScene)
+	}{
+		{"a member is recovered while the others run", (*successorScene).recoveryBesideCluster},
+		{"a drill takes the address of a member that is down", (*successorScene).drillAtAddress},
+		{"a clone of a running member is recovered", (*successorScene).cloneOfRunningMember},
+		{"the cluster is replaced while it is down", (*successorScene).replacedWhileDown},
+		{"a clone is recovered whose original has lived on", (*successorScene).outdatedClone},
+		{"a backup takes an address after the majority is lost", (*successorScene).restoreBesideMinority},
+		{"a cluster that has no claim calls while all servers start", (*successorScene).noClaim},
+	}
+	saved := w.Plan
+	defer func() { w.Plan = saved }()
+	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&saved.Knobs)
+	w.Plan.Network.Streams = true
+	for i := uint64(0); i < scenesPerWorld && w.failure == nil; i++ {
+		next := scenes[(first+i)%uint64(len(scenes))]
+		w.announce("%s", next.story)
+		sc := w.newSuccessorScene(next.story, w.Roll("successor", first+i))
+		if sc.restart(sc.servers); w.calm() {
+			next.play(sc)
+			sc.checkEnd()
+		}
+	}
+	if w.failure == nil {
+		w.restartAll()
+	}
+}
+
+// newSuccessorScene gives servers that are down, and have met no other cluster. The proof is that of a backup.
+func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
+	w.shutDown()
+	sc := &successorScene{w: w, roll: r, story: story}
+	for i, s := range w.members() {
+		sc.servers = slices.Insert(sc.servers, r.UpTo(i+1), &oldServer{server: s, scene: sc})
+	}
+	sc.signer = sc.servers[0]
+	sc.proof = successor.Proof{Of: oldCluster, By: "new", Signer: sc.signer.server.ID, Member: true}
+	return sc
+}
+
+// ---- Servers must stop.
+
+// recoveryBesideCluster may have the successor reach only one old server, which must tell the others.
+func (sc *successorScene) recoveryBesideCluster() {
+	sc.wait(0, time.Second)
+	sc.lose(sc.signer)
+	sc.proof.InPlace, sc.replaced = new(sc.signer.server.kept), true
+	for _, o := range sc.servers[2:] {
+		o.apart = sc.coin()
+	}
+	sc.appear(sc.coin())
+}
+
+// replacedWhileDown is a restore at an old address, or a recovery anywhere.
+func (sc *successorScene) replacedWhileDown() {
+	sc.lose(sc.signer)
+	sc.restart(sc.signer.peers())
+	if sc.replaced = true; sc.roll.UpTo(3) > 0 {
+		sc.proof.InPlace = new(sc.signer.server.kept)
+	}
+	sc.appear(sc.proof.InPlace == nil || sc.roll.UpTo(4) == 0)
+}
+
+// restoreBesideMinority leaves one server running. For some seconds it cannot tell that from an election.
+func (sc *successorScene) restoreBesideMinority() {
+	sc.wait(time.Second, 2*time.Second)
+	for _, o := range sc.servers[1].peers() {
+		sc.lose(o)
+	}
+	sc.wait(3*time.Second, 4*time.Second)
+	sc.appear(true)
+	sc.wait(4*time.Second, 4500*time.Millisecond)
+	sc.replaced = true
+}
+
+// ---- Servers must not stop.
+
+// drillAtAddress may begin in an election. One server meets the drill only when it starts again, and later all do.
+func (sc *successorScene) drillAtAddress() {
+	sc.wait(time.Second, 2*time.Second)
+	sc.signer.crash()
+	late := sc.servers[1]
+	late.apart = true
+	sc.appear(true)
+	sc.awaitLeader()
+	late.apart = false
+	sc.restart([]*oldServer{late})
+	sc.awaitLeader()
+	sc.restart(sc.signer.peers())
+}
+
+// cloneOfRunningMember looks like a recovery to all but that member, which may be of a version that cannot object.
+func (sc *successorScene) cloneOfRunningMember() {
+	sc.proof.InPlace = new(sc.signer.server.kept)
+	sc.signer.older = sc.coin()
+	sc.appear(false)
+}
+
+// outdatedClone looks like a recovery to a server that was away while the original ran again.
+func (sc *successorScene) outdatedClone() {
+	sc.proof.InPlace = new(sc.signer.server.kept)
+	sc.servers[1].crash()
+	sc.restart(sc.servers[:1])
+	sc.wait(time.Second, 1500*time.Millisecond)
+	sc.lose(sc.signer)
+	sc.appear(false)
+	sc.restart(sc.servers[1:2])
+}
+
+// noClaim is a backup that runs elsewhere, one of another cluster, or one that a removed server has signed.
+func (sc *successorScene) noClaim() {
+	sc.lose(sc.signer)
+	sc.restart(sc.signer.peers())
+	switch sc.roll.UpTo(3) {
+	case 0:
+		sc.appear(false)
+		return
+	case 1:
+		sc.proof.Of = "another"
+	default:
+		sc.proof.Member = false
+	}
+	sc.appear(true)
+}
+
+// ---- What scenes are made of.
+
+func (sc *successorScene) coin() bool { return sc.roll.UpTo(2) == 0 }
+
+func (sc *successorScene) delay() time.Duration {
+	return sc.roll.Between(time.Millisecond, 40*time.Millisecond)
+}
+
+func (sc *successorScene) wait(least, most time.Duration) {
+	sc.w.run(sc.w.now + sc.roll.Between(least, most))
+}
+
+// awaitLeader waits until all but the signer follow one leader, and have looked around since.
+func (sc *successorScene) awaitLeader() {
+	w, running := sc.w, sc.signer.peers()
+	lacks := func(o *oldServer) bool { return !o.server.Up || o.server.Status.Raft.Role.Leader != w.leader().ID }
+	if !w.runUntil(time.Minute, func() bool { return w.leader() != nil && !slices.ContainsFunc(running, lacks) }) {
+		w.fail("restore", "the servers find no leader within a minute: %s", sc.story)
+	}
+	sc.wait(2100*time.Millisecond, 2500*time.Millisecond) // one look may meet a hand-over
+}
+
+// lose ends a server for the rest of the scene.
+func (sc *successorScene) lose(o *oldServer) {
+	o.crash()
+	o.silent = sc.coin()
+}
+
+const restartWithin = 300 * time.Millisecond
+
+func (sc *successorScene) restart(servers []*oldServer) {
+	for _, o := range servers {
+		o.crash()
+		sc.w.After(sc.roll.Between(0, restartWithin), "restart", uint64(o.server.ID), o.start)
+	}
+}
+
+// appear starts the other cluster, at the signer's address or at a new one. It calls all old servers again and again.
+func (sc *successorScene) appear(atAddress bool) {
+	sc.w.announce("the other cluster starts, made of the data of n%d (at its address: %t)", sc.proof.Signer, atAddress)
+	if atAddress {
+		sc.address = sc.signer
+	}
+	for _, o := range sc.servers {
+		sc.call(o, sc.roll.Between(0, successor.CallEvery))
+	}
+}
+
+func (sc *successorScene) call(o *oldServer, after time.Duration) {
+	sc.w.After(after, "successor", uint64(o.server.ID), func() {
+		if o.machine != nil && !o.apart && !o.older {
+			o.consider(false, func() {})
+		}
+		sc.call(o, successor.CallEvery+sc.delay())
+	})
+}
+
+// ---- The checks.
+
+func (sc *successorScene) checkStop(o *oldServer) {
+	if sc.w.Mark(StoppedForGood, o.server.Name); !sc.replaced {
+		sc.w.fail("restore", "n%d stops for good, and must not: %s", o.server.ID, sc.story)
+	}
+}
+
+func (sc *successorScene) checkBegin(o *oldServer) {
+	if sc.replaced {
+		sc.w.fail("restore", "n%d begins to serve beside a successor that it can reach: %s", o.server.ID, sc.story)
+	}
+}
+
+// checkEnd demands that each server that was started has stopped if the cluster is replaced, and else that it serves.
+func (sc *successorScene) checkEnd() {
+	w := sc.w
+	w.Checks.Looked("restore")
+	w.run(w.now + restartWithin + time.Second + sc.signer.answerDelay()) // so each has been called, and has had its poll
+	wrong := func(o *oldServer) bool { return o.machine != nil && (sc.replaced || !o.server.Up) }
+	const limit = 15 * time.Second
+	w.runUntil(limit, func() bool { return !slices.ContainsFunc(sc.servers, wrong) })
+	switch i := slices.IndexFunc(sc.servers, wrong); {
+	case i < 0:
+		w.MarkIf(!sc.replaced, OutlivedDrill, sc.signer.server.Name)
+	case sc.replaced:
+		w.fail("restore", "n%d does not stop for its successor within %v: %s", sc.servers[i].server.ID, limit, sc.story)
+	default:
+		w.fail("restore", "n%d does not begin to serve within %v: %s", sc.servers[i].server.ID, limit, sc.story)
+	}
+}

@@ -1,0 +1,148 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/successor"
+	"parley/sim/internal/tape"
+)
+
+// oldServer is the shell of a server's successor.Machine, in a scene of epilogue_successor.go. Its replica starts when the machine
+// lets it make links.
+type oldServer struct {
+	server    *Server
+	scene     *successorScene
+	machine   *successor.Machine // nil: the server is down
+	asking    map[raft.ID]bool   // the addresses at which a call is open
+	dismissed []string           // outlasts a crash
+
+	silent bool // its machine is gone, so calls time out
+	older  bool // its version answers calls only to say that it does not know them
+	apart  bool // it and the successor do not reach each other
+}
+
+const (
+	oldCluster  = "old"
+	meetTimeout = 3 * time.Second
+)
+
+func (o *oldServer) start() {
+	o.machine = successor.New(successor.Config{Cluster: oldCluster, Self: o.server.ID, Dismissed: o.dismissed})
+	o.asking = map[raft.ID]bool{}
+	o.tick()
+}
+
+func (o *oldServer) crash() {
+	o.machine = nil
+	o.server.crash()
+}
+
+// later makes something happen to this life of the server.
+func (o *oldServer) later(d time.Duration, do func()) {
+	life := o.machine
+	o.scene.w.After(d, "successor", uint64(o.server.ID), func() {
+		if life != nil && o.machine == life {
+			do()
+		}
+	})
+}
+
+func (o *oldServer) step(in successor.Input) (out successor.Output) {
+	sc := o.scene
+	o.machine.Step(sc.w.now, in, &out)
+	if out.Dismiss {
+		sc.w.say(tape.Node(o.server.ID), "takes the other cluster for a drill")
+		o.dismissed = append(o.dismissed, sc.proof.By)
+	}
+	if out.Begin {
+		sc.checkBegin(o)
+		o.server.start()
+	}
+	if out.Stop {
+		sc.w.say(tape.Node(o.server.ID), "stops for good")
+		sc.checkStop(o)
+		o.crash()
+		for _, peer := range o.peers() {
+			peer.later(sc.delay(), func() { peer.consider(true, func() {}) })
+		}
+	}
+	return out
+}
+
+func (o *oldServer) peers() []*oldServer {
+	return slices.DeleteFunc(slices.Clone(o.scene.servers), func(p *oldServer) bool { return p == o })
+}
+
+func (o *oldServer) tick() {
+	s, peers := o.server, o.peers()
+	known := slices.ContainsFunc(peers, func(p *oldServer) bool { return s.knows(p.server.ID).Boot != 0 })
+	if o.step(successor.Tick{Peers: len(peers), Known: known}).Look {
+		if s.Up {
+			o.step(successor.Leader{Known: s.Machine.Role().Leader != 0})
+		}
+		for _, p := range peers {
+			if !(s.Up && p.server.Up) && !o.asking[p.server.ID] {
+				o.look(p)
+			}
+		}
+	}
+	o.later(o.machine.Deadline()-s.w.now, o.tick)
+}
+
+// look asks who is at a peer's address.
+func (o *oldServer) look(p *oldServer) {
+	met := successor.Met{Member: p.server.ID}
+	done := func() {
+		o.asking[met.Member] = false
+		o.step(met)
+	}
+	o.asking[met.Member] = true
+	o.later(p.answerDelay(), func() {
+		if o.scene.address == p && !o.apart {
+			o.consider(true, done)
+			return
+		}
+		if met.Present = p.machine != nil; met.Present && !p.older {
+			met.Status = p.machine.Status()
+		}
+		o.later(o.scene.delay(), done)
+	})
+}
+
+func (o *oldServer) answerDelay() time.Duration {
+	if o.silent && o.scene.address != o {
+		return meetTimeout
+	}
+	return o.scene.delay()
+}
+
+func (o *oldServer) proof(atMember bool) successor.Proof {
+	p := o.scene.proof
+	p.Seen, p.AtMember = o.server.knows(p.Signer).Seen, atMember
+	return p
+}
+
+// consider shows the machine the successor's proof, and carries out its poll. then follows, unless the server has stopped.
+func (o *oldServer) consider(atMember bool, then func()) {
+	in := successor.Polled{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
+	if in.Poll == 0 {
+		then()
+		return
+	}
+	var longest time.Duration
+	for _, p := range o.peers() {
+		d := p.answerDelay()
+		longest = max(longest, d)
+		p.later(d, func() {
+			objects := !p.older && p.step(successor.Asked(p.proof(atMember))).Objects
+			in.Answers = append(in.Answers, successor.Answer{Member: p.server.ID, Objects: objects})
+		})
+	}
+	o.later(longest+o.scene.delay(), func() {
+		if !o.step(in).Stop {
+			then()
+		}
+	})
+}
