@@ -99,6 +99,12 @@ func TestSeedsDoAllThereIs(t *testing.T) {
 		}
 	}
 	for k, n := range faults {
+		// Some faults wait for a rare moment, so any change of timing may move them to a later seed.
+		for seed := uint64(len(ran)); n == 0 && seed < 200; seed++ {
+			if p := Generate(seed, Lite); slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == k }) {
+				n = Run(p).Stats.Faults[k]
+			}
+		}
 		if n == 0 {
 			t.Errorf("no fault %q struck", k)
 		}
