@@ -30,7 +30,14 @@ func (c *Client) answered(from int, r Reply, out *ClientOutput) {
 		return
 	}
 	c.route.servers[from] = server{}
-	c.saw(r)
+	if c.bypassedAnchor(from, r) {
+		if r.Class != NotApplied {
+			c.repeat(r)
+			return
+		}
+		r.Check = 0 // the attempt left no trace, whichever history says so
+	}
+	c.saw(from, r)
 	if r.DSeq == 0 || r.DSeq == probeNumber {
 		c.askAnswered(from, r, out)
 		return

@@ -32,10 +32,13 @@ func (c *Client) Hash() uint64 {
 	h.text(c.stopped)
 	h.flag(c.greeted, c.current)
 	h.word(c.behind)
+	h.word(uint64(c.slowReads))
 	for _, v := range []uint64{uint64(c.crossing), c.parted, c.history.Anchor.Index, c.history.Anchor.Check, c.history.Crossings, c.history.Left} {
 		h.word(v)
 	}
 	h.flag(c.history.FalseEpoch)
+	h.word(uint64(c.anchorServer))
+	h.word(c.anchorAttempt)
 	for i := range c.numbers {
 		c.numbers[i].hash(&h, c.now)
 	}
@@ -68,6 +71,8 @@ func (n *number) hash(h *hasher, now time.Duration) {
 	for _, a := range n.open {
 		h.word(a.id)
 		h.word(a.floor)
+		h.word(a.pos.Epoch)
+		h.word(a.pos.Index)
 	}
 }
 
@@ -96,6 +101,8 @@ func (b *outbox) hash(h *hasher, now time.Duration) {
 		h.word(t.seq)
 		h.word(t.outcome.ID)
 		h.word(t.outcome.DSeq)
+		h.word(uint64(t.outcome.Reply.Class))
+		h.text(string(t.outcome.Command))
 		h.text(t.outcome.Reply.Code)
 	}
 }

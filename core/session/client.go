@@ -32,6 +32,9 @@ type Client struct {
 	crossing crossing
 	parted   uint64 // attempts up to this one were made in a history that was left
 
+	anchorServer  int    // whose reply gave history.Anchor
+	anchorAttempt uint64 // attempts up to this one left before that, so they showed an older anchor
+
 	// An outbox may come from a backup: behind.go.
 	current bool   // the cluster was seen to know no number above those of this outbox
 	behind  uint64 // this number was used already. Nothing is sent until it is known which are free; 0: none

@@ -68,8 +68,27 @@ func (c *Client) FeedPos() Pos {
 	return c.pos
 }
 
+// bypassedAnchor reports whether a reply may be of another history than the anchor. A connection leads to one history, and a server
+// judges the anchor that an attempt shows. But nobody has compared the replies of two servers to attempts that were under way
+// together. If a rollback lay between them and the client took both, it would keep one anchor, and might never learn of the loss.
+func (c *Client) bypassedAnchor(from int, r Reply) bool {
+	return r.Check != 0 && from != c.anchorServer && r.ID <= c.anchorAttempt
+}
+
+// repeat has the request of a reply sent again, unless a newer attempt has left already.
+func (c *Client) repeat(r Reply) {
+	if i := c.find(r.DSeq); i >= 0 && c.numbers[i].flying() && c.numbers[i].newest == r.ID {
+		c.numbers[i].due = true
+	}
+	for i := range c.asks {
+		if a := &c.asks[i]; a.flying() && a.attempts[len(a.attempts)-1] == r.ID {
+			a.due = true
+		}
+	}
+}
+
 // saw takes in the position and the check of a reply.
-func (c *Client) saw(r Reply) {
+func (c *Client) saw(from int, r Reply) {
 	switch {
 	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
 		c.foreign = r.Pos
@@ -83,6 +102,7 @@ func (c *Client) saw(r Reply) {
 		}
 		if r.Check != 0 && r.Pos.Epoch == c.pos.Epoch && r.Pos.Index >= c.history.Anchor.Index {
 			c.history.Anchor = Anchor{r.Pos.Index, r.Check}
+			c.anchorServer, c.anchorAttempt = from, c.route.attempt
 		}
 	}
 }

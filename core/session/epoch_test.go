@@ -337,3 +337,41 @@ func TestLateRefusalAfterResume(t *testing.T) {
 		t.Errorf("the read goes on: %q", got)
 	}
 }
+
+// Two servers answer attempts that were under way together, and a rollback may lie between them. The client takes the first reply.
+// Whatever the other server says, the client keeps its anchor, and asks again with it.
+func TestRepliesOfTwoServersDoNotMixHistories(t *testing.T) {
+	at := func(index, check uint64) func(*Reply) {
+		return func(r *Reply) { r.Pos, r.Check = Pos{1, index}, check }
+	}
+	for _, c := range []struct {
+		dseq       uint64
+		class      Class
+		code, want string
+	}{
+		{5, Applied, "", ""},
+		{6, Applied, "", "send s1 6:b"},
+		{6, Rejected, fenced, "send s1 6:b"},
+		{6, NotApplied, string(SeqGap), "send s1 6:b"},
+		{0, Applied, "", "send s1 0:?"},
+	} {
+		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}, nil)
+		r.do(quick(1, "a"))
+		r.do(quick(2, "b"))
+		r.do(Ask{ID: 3, Query: []byte("?")})
+		first := r.answer(5, Applied, "", at(501, 8))
+		r.now = r.c.Deadline()
+		r.do(Tick{})
+		r.do(first)
+		r.want(r.answer(c.dseq, c.class, c.code, at(502, 9), expected(5)), c.want)
+		if _, anchor := r.c.Shown(); anchor != (Anchor{501, 8}) {
+			t.Errorf("%+v: the client shows %v", c, anchor)
+		}
+		if c.want == "" {
+			continue
+		}
+		if got := r.do(r.answer(c.dseq, Applied, "", at(502, 9))); !strings.HasPrefix(got, "done") {
+			t.Errorf("%+v: the reply to the new attempt gives %q", c, got)
+		}
+	}
+}
