@@ -87,6 +87,16 @@ func New(chain raft.Chain, genesis []row.Row) *Disk {
 	return d
 }
 
+// FromBackup returns the disk of a server whose cluster begins with a backup.
+func FromBackup(backup *replica.Held, chain raft.Chain) (*Disk, error) {
+	d, begin := New(chain, nil), replica.Restored(backup.Of, chain)
+	d.Hard, d.Compact, d.Applied = begin.Hard, begin.Compact, begin.Applied
+	return d, replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil })
+}
+
+// Clone returns another disk that holds what is visible on d, and has none of its troubles.
+func (d *Disk) Clone() *Disk { return &Disk{Tables: d.Tables, Boot: d.Boot, Image: d.Copy()} }
+
 func (d *Disk) table(t *row.Table) *rows { return tableIn(d.rows, t) }
 
 func tableIn(in map[*row.Table]*rows, t *row.Table) *rows {

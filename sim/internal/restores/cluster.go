@@ -8,7 +8,6 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/core/row"
 	"parley/sim/internal/disk"
 )
 
@@ -77,9 +76,8 @@ func (s *scenario) found() {
 
 func (s *scenario) restoredDisks(h *history, backup *replica.Held) (disks []*disk.Disk) {
 	for range s.voters {
-		d, begin := disk.New(h.chain, nil), replica.Restored(backup.Of, h.chain)
-		d.Hard, d.Compact, d.Applied = begin.Hard, begin.Compact, begin.Applied
-		s.must(replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil }))
+		d, err := disk.FromBackup(backup, h.chain)
+		s.must(err)
 		disks = append(disks, d)
 	}
 	return disks
@@ -93,7 +91,7 @@ func (c *cluster) allCommitted() bool {
 func (c *cluster) image(withMemory bool) image {
 	m := image{committed: raft.Index(len(c.log))}
 	for _, v := range c.servers {
-		m.disks = append(m.disks, &disk.Disk{Tables: v.disk.Tables, Boot: v.disk.Boot, Image: v.disk.Copy()})
+		m.disks = append(m.disks, v.disk.Clone())
 	}
 	if v := c.servers[0]; withMemory {
 		m.memory = &memory{v.memory.config, v.memory.recovered, slices.Clone(v.memory.inputs)}
