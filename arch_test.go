@@ -94,7 +94,8 @@ var rooms = []room{
 	{name: "sim", ours: ofSim("timing coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
 		tests: "realnet/wire google.golang.org/protobuf " + rapid},
-	{name: "sim/explore", ours: "core/raft", std: coreStd},
+	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
+	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session " + goja},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},

@@ -5,32 +5,44 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"parley/core/raft"
 	"parley/sim/explore"
 )
 
 func newExplore(io stdio) *cobra.Command {
-	s := explore.Scope{}
+	s, rollbacks := explore.Scope{}, ""
 	cmd := &cobra.Command{
 		Use: "explore", Short: "Do everything that can happen in a small world",
 		Long: "explore takes the real consensus machine through all that can happen among a few nodes, in every\n" +
 			"order, within the bounds that the flags set. It prints the shortest path to a failure. Without flags it takes\n" +
-			"seconds; with each bound raised, or --streams=false, many times as long.",
-		RunE: func(*cobra.Command, []string) error {
+			"seconds; with each bound raised, or --streams=false, many times as long.\n\n" +
+			"With --rollbacks it takes a real client and a real server through rollbacks and restores instead.\n" +
+			"--rollbacks=quick takes seconds; --rollbacks=all takes minutes, and some gigabytes of memory.",
+		RunE: func(cmd *cobra.Command, _ []string) (failed error) {
 			if err := s.Check(); err != nil {
 				return usage("%w", err)
 			}
-			s.Name = "explore"
-			r := explore.Run(s, func(r explore.Result) { fmt.Fprintf(io.err, "%v\n", &r) })
-			fmt.Fprintf(io.out, "%v\n", &r)
-			if r.Failure == nil {
-				return nil
+			report := func(r explore.Result) {
+				fmt.Fprintf(io.out, "%v\n", &r)
+				if r.Failure == nil {
+					return
+				}
+				for i, step := range r.Failure.Path {
+					fmt.Fprintf(io.out, "%3d  %s\n", i+1, step)
+				}
+				failed = said(exitNo)
 			}
-			for i, step := range r.Failure.Path {
-				fmt.Fprintf(io.out, "%3d  %s\n", i+1, step)
+			if !cmd.Flags().Changed("rollbacks") {
+				s.Name = "explore"
+				report(explore.Run(s, func(r explore.Result) { fmt.Fprintf(io.err, "%v\n", &r) }))
+			} else if name := givenRaftFlag(cmd); name != "" {
+				return usage("--%s does not apply to --rollbacks, whose scopes have their own bounds: leave it out", name)
+			} else if err := explore.RunRollbacks(rollbacks, s.States, report); err != nil {
+				return usage("%w", err)
 			}
-			return said(exitNo)
+			return failed
 		},
 	}
 	f := cmd.Flags()
@@ -70,5 +82,16 @@ func newExplore(io stdio) *cobra.Command {
 	})
 	f.BoolVar(&s.Instant, "instant", false, "disks finish at once")
 	f.BoolVar(&s.Streams, "streams", true, "messages arrive in the order of their link")
+	f.StringVar(&rollbacks, "rollbacks", "", "explore rollbacks and restores in this `SCOPE`: quick, all, or a name that they print")
 	return cmd
+}
+
+// givenRaftFlag returns a flag that was given and only bounds the search of Raft, or "".
+func givenRaftFlag(cmd *cobra.Command) (name string) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && f.Name != "rollbacks" && f.Name != "states" {
+			name = f.Name
+		}
+	})
+	return name
 }

@@ -92,6 +92,8 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"mutants --seeds=0", exitUsage, "want at least 1"},
 		{"mutants M01 --table --first", exitUsage, "--table wants all seeds"},
 		{"explore --nodes=9", exitUsage, "9 nodes"},
+		{"explore --rollbacks=some", exitUsage, "use quick, all, or one of rollback-small"},
+		{"explore --rollbacks=quick --crashes=2", exitUsage, "--crashes does not apply"},
 		{"report --seed=1", exitUsage, "--html=FILE or --log=FILE"},
 	} {
 		r := parleysim(t, strings.Fields(c.args)...)
@@ -187,6 +189,15 @@ func TestASmallWorldIsExplored(t *testing.T) {
 	}
 	if r := parleysim(t, "explore", "--states=10"); r.code != exitOK || !strings.Contains(r.out, "stopped") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.err)
+	}
+}
+
+// A scope of rollbacks is explored by its name, and a bound that is reached is told.
+func TestRollbacksAreExplored(t *testing.T) {
+	for bound, want := range map[string]string{"--states=0": "EXHAUSTED", "--states=10": "stopped"} {
+		if r := parleysim(t, "explore", "--rollbacks=rollback-memory", bound); r.code != exitOK || !strings.Contains(r.out, want) {
+			t.Errorf("%s: exit %d\n%s%s", bound, r.code, r.out, r.err)
+		}
 	}
 }
 

@@ -11,6 +11,9 @@
 // million states of the world are combinations of a few hundred states of a server. That is why it is
 // fast.
 //
+// [RunRollbacks] is a second search, of a client whose cluster loses a part of its history. The rest of this
+// comment is about [Run].
+//
 // # What can happen
 //
 // A message on its way is heard by its receiver, in any order, or never; a few are heard twice (Again).

@@ -86,7 +86,11 @@ func explore(dir, patch, scope string) (string, error) {
 			return "", fmt.Errorf("%s: %w\n%s", line, err, out)
 		}
 	}
-	cmd := exec.Command(filepath.Join(dir, "explore.test"), "-test.run=^TestScope$", "-test.v", "-test.timeout=30m", "-scope="+scope)
+	test, flag := "TestScope", "-scope="
+	if strings.HasPrefix(scope, "rollback") || strings.HasPrefix(scope, "restore") {
+		test, flag = "TestRollbacks", "-rollbacks="
+	}
+	cmd := exec.Command(filepath.Join(dir, "explore.test"), "-test.run=^"+test+"$", "-test.v", "-test.timeout=30m", flag+scope)
 	began := time.Now()
 	out, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {

@@ -1,0 +1,113 @@
+package rollbacks
+
+import (
+	"time"
+
+	"parley/core/session"
+)
+
+// device is the real client with its outbox. States share what it points to, so a step replaces those parts.
+type device struct {
+	client *session.Client
+	outbox *session.Save // all that is stored
+	saving *session.Save // nil: no save is under way
+	sum    hash          // of the three
+}
+
+// The client's timers are so far apart that each kind fires only when the search chooses it.
+const (
+	pause     = time.Microsecond // backoffs, and the delay of a save. They end before the next move
+	timeLimit = time.Minute
+	silence   = time.Hour
+)
+
+// Commands are called a, b and c, and have the IDs 1 to 3.
+const (
+	maxCommands = 3
+	firstReadID = 100
+	firstVoidID = 200
+)
+
+func commandIndex(what byte) (i int, ok bool) {
+	return int(what - 'a'), what >= 'a' && what < 'a'+maxCommands
+}
+
+func letter(i int) byte { return 'a' + byte(i) }
+
+// startClient makes a client from the outbox. current says that it need not suspect the outbox to be a backup.
+func (s *step) startClient(current bool) {
+	var journal session.Journal
+	journal.Apply(s.outbox)
+	recovered, bound := journal.Recovered(), s.scope.Bound
+	recovered.Current = current
+	s.saving = nil
+	s.client = session.NewClient(session.ClientConfig{
+		Servers: addresses, Seed: uint64(s.left[crash]), Void: []byte{void}, FollowRestore: !s.scope.Stops,
+		Silence: silence, BackoffMin: pause, BackoffMax: pause, SettleDelay: pause,
+		BoundToHistory: func(command []byte) bool { return command[0] == bound },
+	}, recovered, 0)
+	s.input(0, session.Tick{})
+}
+
+// input steps a copy of the client after a wait, and then lets its pauses end.
+func (s *step) input(wait time.Duration, in session.ClientInput) {
+	c := s.client.Clone()
+	s.client = c
+	for {
+		c.Step(c.Now()+wait, in, &s.out)
+		s.carryOut()
+		if s.saving != nil && s.scope.FastDisk {
+			wait, in = 0, s.store()
+		} else if at := c.Deadline(); at > c.Now() && at < c.Now()+time.Second {
+			wait, in = at-c.Now(), session.Tick{}
+		} else {
+			break
+		}
+	}
+	must(c.Check())
+	c.Step(c.Now()+2*pause, session.Recalled{}, &s.out) // only moves the clock
+	if s.scope.bounds[timeOut] > 0 {                    // all time limits end together, so their distance must not tell states apart
+		c = c.Clone()
+		c.Step(c.Now()+2*timeLimit, session.Recalled{}, &s.out)
+	}
+	s.bytes = s.outbox.Append(s.bytes[:0])
+	if s.saving != nil {
+		s.bytes = s.saving.Append(s.bytes)
+	}
+	s.sum = hash(c.Hash()).text(string(s.bytes))
+}
+
+// carryOut does what the client's last step asks for.
+func (s *step) carryOut() {
+	for _, n := range s.out.Notes {
+		s.checkNote(n)
+	}
+	for i := range s.out.Done {
+		s.checkOutcome(&s.out.Done[i])
+	}
+	if s.out.Save != nil {
+		s.saving = s.out.Save
+	}
+	for _, a := range s.out.Sends {
+		p := packet{id: a.ID, link: a.Server, request: &request{read, a.DSeq, a.Through, a.MinPos, a.Anchor}}
+		if a.Command != nil {
+			p.what = a.Command[0]
+		}
+		if s.narrate {
+			s.say("the client sends %v to s%d", p, p.link)
+		}
+		if !s.cut && !s.broken(p.link) {
+			s.requests = with(s.requests, p)
+		}
+	}
+}
+
+// store finishes the save, and returns the input that says so.
+func (d *device) store() session.ClientInput {
+	var journal session.Journal
+	journal.Apply(d.outbox)
+	journal.Apply(d.saving)
+	in := session.StoredOutbox{Seq: d.saving.Seq}
+	d.outbox, d.saving = journal.Whole(), nil
+	return in
+}

@@ -1,0 +1,259 @@
+package rollbacks
+
+import (
+	"slices"
+
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// A move is one thing that can happen next.
+type move struct {
+	kind kind
+	arg  uint8 // which late packet, connection or line of the outbox, or how many states the cluster goes back
+}
+
+type kind uint8
+
+const (
+	// A scope bounds how often each of these happens.
+	submit      kind = iota // the user gives the next command
+	query                   // … reads
+	cancel                  // … voids a pending command
+	timeOut                 // the time limits of the pending commands end
+	repeat                  // the client has waited long enough, and sends again what has no answer
+	reconnect               // its connection ends
+	crash                   // the client starts again from its outbox
+	delay                   // the next packet leaves its place in the order, and becomes late
+	refuseBusy              // the next request gets E_BUSY
+	reachOld                // … reaches the cluster from before the restore
+	othersWrite             // other people add two entries to the log
+	rollBack
+	restore
+
+	// These happen whenever they can.
+	deliver     // the next packet arrives
+	deliverLate // a late one does
+	cutLink     // the network begins to lose requests, until a reconnect or a crash
+	hangUp      // the client learns that a rollback or a restore has broken a connection
+	finishSave
+	resume // the user lets a stopped client go on
+	wait   // as repeat, when the client has nothing else to wait for
+)
+
+// bounds say how often each kind of move may happen.
+type bounds [deliver]uint8
+
+// moves appends all that can happen in a state.
+//
+// A step of the cluster and one of the client give the same state in either order. So only one order is tried: the client does
+// nothing while a request that is not late is on its way, and other people write only just before a request can arrive.
+func (s *state) moves(list []move) []move {
+	add := func(k kind, arg int, possible bool) {
+		if possible && (k >= deliver || s.left[k] > 0) {
+			list = append(list, move{k, uint8(arg)})
+		}
+	}
+	clustersTurn := len(s.requests) > 0
+	add(deliver, 0, clustersTurn || len(s.replies) > 0)
+	add(delay, 0, clustersTurn || len(s.replies) > 0)
+	for i, p := range s.late {
+		add(deliverLate, i, p.answer == nil || !clustersTurn)
+	}
+	add(othersWrite, 0, clustersTurn || slices.ContainsFunc(s.late, func(p packet) bool { return p.answer == nil }))
+	for back, v := 0, s.cluster; v != nil; back, v = back+1, v.earlier {
+		add(rollBack, back, back > 0 && v.epoch == s.cluster.epoch)
+		add(restore, back, true)
+	}
+	if clustersTurn {
+		add(refuseBusy, 0, true)
+		add(reachOld, 0, s.old != nil)
+		add(cutLink, 0, s.left[reconnect]+s.left[crash] > 0)
+		return list
+	}
+	running, busy := s.client.Stopped() == "", !s.client.Idle()
+	add(finishSave, 0, s.saving != nil)
+	add(submit, 0, running)
+	add(query, 0, true)
+	add(timeOut, 0, busy)
+	add(repeat, 0, busy)
+	add(reconnect, s.client.Server(), true)
+	for link := range addresses {
+		add(hangUp, link, s.broken(link))
+	}
+	add(crash, 0, true)
+	add(resume, 0, s.client.Stopped() == string(replica.WrongEpoch))
+	add(wait, 0, running && busy && s.quiet())
+	if s.left[cancel] > 0 {
+		for i, l := range s.client.Outbox() {
+			add(cancel, i, !l.Void && !l.First)
+		}
+	}
+	return list
+}
+
+// quiet reports whether the client will get no input unless time passes or its user acts.
+func (s *state) quiet() bool {
+	return len(s.requests)+len(s.replies)+len(s.late) == 0 && s.saving == nil && !s.cut && !s.broken(0) && !s.broken(1)
+}
+
+func (s *step) do(m move) {
+	if m.kind < deliver {
+		s.left[m.kind]--
+	}
+	switch m.kind {
+	case submit:
+		s.submit()
+	case query:
+		s.say("the user reads")
+		s.input(0, session.Ask{ID: firstReadID + uint64(s.left[query]), Query: []byte{read}})
+	case cancel:
+		l := s.client.Outbox()[m.arg]
+		s.say("the user voids %s", l.Command)
+		s.facts[l.Command[0]-'a'] |= voided
+		s.input(0, session.Void{ID: firstVoidID + uint64(s.left[cancel]), DSeq: l.DSeq})
+	case resume:
+		s.say("the user resumes the client")
+		s.resumed = true
+		s.input(0, session.Resume{})
+	case timeOut:
+		s.say("the time limits end")
+		s.input(timeLimit, session.Tick{})
+	case repeat, wait:
+		s.say("the client hears nothing for a while")
+		s.waits += uint8(bit(m.kind == wait))
+		s.input(8*silence, session.Tick{}) // the longest that a read waits
+	case finishSave:
+		s.say("the outbox is saved")
+		s.input(0, s.store())
+	case cutLink:
+		s.say("the network loses all further requests")
+		s.requests, s.cut = nil, true
+	case reconnect, hangUp:
+		s.say("the connection to s%d ends", m.arg)
+		s.endConnection(int(m.arg))
+		s.cut = s.cut && m.kind == hangUp
+		s.input(0, session.ServerDown{Server: int(m.arg)})
+	case crash:
+		s.crash()
+	case othersWrite, rollBack, restore:
+		s.changeCluster(m)
+	default:
+		s.movePacket(m)
+	}
+}
+
+func (s *step) submit() {
+	i := int(s.scope.bounds[submit] - s.left[submit] - 1)
+	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true, First: i == 0 && s.scope.NewDevice}
+	if s.left[timeOut] > 0 {
+		in.Timeout = timeLimit
+	}
+	if letter(i) == s.scope.Bound {
+		s.boundTo = s.client.History().Anchor
+	}
+	s.say("the user gives %c", letter(i))
+	s.facts[i] |= owed
+	s.input(0, in)
+}
+
+// crash loses the save that is under way. A crash that keeps it is finishSave, cutLink and crash.
+func (s *step) crash() {
+	s.say("the client crashes and starts again")
+	for link := range addresses {
+		s.endConnection(link)
+	}
+	s.cut = false
+	s.forgetAtCrash()
+	s.startClient(false)
+}
+
+// endConnection loses the replies in a connection. Its late requests may still arrive.
+func (s *state) endConnection(link int) {
+	lost := func(p packet) bool { return p.link == link && p.answer != nil }
+	s.links[link], s.replies, s.late = 0, without(s.replies, lost), without(s.late, lost)
+	for i, p := range s.late {
+		if p.link == link {
+			s.late[i] = packet{request: p.request}
+		}
+	}
+}
+
+func (s *step) changeCluster(m move) {
+	c := change{s.cluster, m.kind, s.cluster.origin}
+	for range m.arg {
+		c.of = c.of.earlier
+	}
+	switch m.kind {
+	case othersWrite:
+		s.say("other people write two entries")
+	case rollBack:
+		s.say("the cluster is rolled back to entry %d", len(c.of.log))
+		c.losses++
+		c.rollbacks++
+	case restore:
+		s.say("the cluster is restored from a backup of entry %d", len(c.of.log))
+		c.losses++
+		c.epoch++
+		if s.left[reachOld] > 0 {
+			s.old = s.cluster
+		}
+	}
+	s.cluster = s.servers.after(c)
+	lost := func(p packet) bool { return p.answer == nil && p.id != 0 && s.broken(p.link) }
+	s.requests, s.late = without(s.requests, lost), without(s.late, lost)
+}
+
+func (s *step) movePacket(m move) {
+	var p packet
+	switch {
+	case m.kind == deliverLate:
+		p, s.late = s.late[m.arg], slices.Concat(s.late[:m.arg], s.late[m.arg+1:])
+	case len(s.requests) > 0:
+		p, s.requests = s.requests[0], s.requests[1:]
+	default:
+		p, s.replies = s.replies[0], s.replies[1:]
+	}
+	switch {
+	case m.kind == delay:
+		s.say("%v is delayed", p)
+		s.late = with(s.late, p)
+	case p.answer != nil:
+		s.say("the client gets %v", p)
+		reply := p.reply
+		reply.ID, s.sender = p.id, p.from
+		s.input(0, session.Answered{Server: p.link, Reply: reply})
+	case m.kind != deliverLate:
+		p.answer = s.serve(p, m.kind)
+		s.replies = with(s.replies, p)
+	default:
+		if p.answer = s.serve(p, m.kind); p.id != 0 {
+			s.late = with(s.late, p)
+		}
+	}
+}
+
+func (s *step) serve(p packet, how kind) *answer {
+	if p.id != 0 {
+		s.links[p.link] = 1 + s.cluster.losses
+	}
+	v, story := &s.cluster, "the cluster gets %v: %s"
+	switch how {
+	case refuseBusy:
+		s.say("the cluster is too busy for %v", p)
+		return &answer{session.Reply{DSeq: p.dseq, Class: session.NotApplied, Code: string(replica.Busy), Pos: s.cluster.pos()}, s.cluster}
+	case reachOld:
+		v, story = &s.old, "the old cluster gets %v: %s"
+	case deliverLate:
+		story = "the cluster gets %v, late: %s"
+	}
+	a := s.servers.ask(*v, *p.request)
+	if s.narrate {
+		s.say(story, p, describe(&a.reply))
+	}
+	s.checkReply(*v, p.request, &a.reply)
+	if *v = a.from; s.left[reachOld] == 0 {
+		s.old = nil
+	}
+	return a
+}

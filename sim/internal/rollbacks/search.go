@@ -1,0 +1,160 @@
+// Package rollbacks tries everything that can happen to one device whose cluster is rolled back or restored, within small bounds.
+//
+// The client is the real session.Client. The cluster is a real replica.Machine, with its session table, as the only voter on a
+// simulated disk. The user, the network and the shells of both are modelled: moves.go has what they can do, rules.go what must hold,
+// and scopes.go the bounds. README.md says what the search leaves out.
+package rollbacks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/session"
+)
+
+// Result is what a search came to.
+type Result struct {
+	Exhausted bool     // it has seen every state of its scope
+	Failure   *Failure // nil: none
+
+	States, Transitions int
+	Depth               int // moves from the first state to the farthest
+	Widest              int // the most states at one depth
+	Servers             int // different states of the cluster
+	Requests            int // that the real server has answered; all others were one of these again
+	ServerSteps         int // those, and the changes of the cluster
+}
+
+// Failure is a broken rule, with a shortest way there.
+type Failure struct {
+	Rule, Text string
+	Path       []string // a line for each move
+}
+
+// maxDepth ends a search in which client and cluster talk for ever.
+const maxDepth = 200
+
+// search is what all steps of a run share.
+type search struct {
+	scope   *Scope
+	servers *servers
+	narrate bool
+
+	out   session.ClientOutput // reused
+	bytes []byte               // reused
+}
+
+// step is a state while a move changes it.
+type step struct {
+	*search
+	state
+	sender  *server // of the reply that the client gets; nil: it gets none
+	story   []string
+	failure *Failure
+}
+
+// arrival says how a state was first reached. States are numbered in that order.
+type arrival struct {
+	from uint32
+	by   move
+}
+
+// Run searches a scope breadth first. It gives up after maxStates states.
+func Run(scope Scope, maxStates int) (r Result) {
+	x := &search{scope: &scope, servers: newServers(&scope)}
+	first := x.begin()
+	seen, arrivals := map[hash]struct{}{first.hash(): {}}, []arrival{{}}
+	defer func() {
+		r.States, r.Servers, r.Requests = len(seen), len(x.servers.byKey), len(x.servers.answers)
+		r.ServerSteps = r.Requests + len(x.servers.changed)
+	}()
+	var moves []move
+	var s step
+	for queue, number, layerEnd := []*state{first}, 0, 1; len(queue) > 0; number++ {
+		if len(seen) >= maxStates {
+			return r
+		}
+		if number == layerEnd {
+			r.Depth, r.Widest, layerEnd = r.Depth+1, max(r.Widest, len(queue)), len(arrivals)
+		}
+		from := queue[0]
+		queue[0], queue = nil, queue[1:]
+		moves = from.moves(moves[:0])
+		for _, m := range moves {
+			r.Transitions++
+			s = step{search: x, state: *from}
+			if s.take(m); r.Depth == maxDepth {
+				s.fail("progress", "there is no end after %d moves", maxDepth)
+			}
+			if r.Failure = s.failure; r.Failure != nil {
+				r.Failure.Path = x.tell(first, append(pathTo(arrivals, uint32(number)), m))
+				return r
+			}
+			if seen[s.state.hash()] = struct{}{}; len(seen) > len(arrivals) {
+				queue, arrivals = append(queue, new(s.state)), append(arrivals, arrival{uint32(number), m})
+			}
+		}
+	}
+	r.Exhausted = true
+	return r
+}
+
+// begin returns the first state. Unless the device is new, it has signed up, and no copy or backup is older than that.
+func (x *search) begin() *state {
+	s := step{search: x, state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
+	if !x.scope.NewDevice {
+		a := x.servers.ask(s.cluster, request{what: signUp, dseq: 1})
+		s.cluster, a.from.earlier = a.from, nil
+		s.outbox = &session.Save{Next: 2, Through: 1, Pos: a.reply.Pos}
+		s.outbox.History.Anchor = session.Anchor{Index: a.reply.Pos.Index, Check: a.reply.Check}
+	}
+	s.startClient(true)
+	return &s.state
+}
+
+func pathTo(arrivals []arrival, number uint32) (path []move) {
+	for ; number != 0; number = arrivals[number].from {
+		path = append(path, arrivals[number].by)
+	}
+	slices.Reverse(path)
+	return path
+}
+
+// tell makes the moves again, and returns a line for each.
+func (x *search) tell(from *state, path []move) (lines []string) {
+	x.narrate = true
+	for _, m := range path {
+		s := step{search: x, state: *from}
+		s.take(m)
+		from, lines = &s.state, append(lines, strings.Join(s.story, "; "))
+	}
+	return lines
+}
+
+// take makes a move, and checks the rules. A machine panics with a string when one of its own invariants is broken.
+func (s *step) take(m move) {
+	defer func() {
+		switch broken := recover().(type) {
+		case nil:
+		case string:
+			s.fail("invariant", "%s", broken)
+		default:
+			panic(broken)
+		}
+	}()
+	s.do(m)
+	s.checkState()
+}
+
+func (s *step) say(format string, args ...any) {
+	if s.narrate {
+		s.story = append(s.story, fmt.Sprintf(format, args...))
+	}
+}
+
+func (s *step) fail(rule, format string, args ...any) {
+	if s.failure == nil {
+		s.failure = &Failure{Rule: rule, Text: fmt.Sprintf(format, args...)}
+	}
+}

@@ -1,0 +1,278 @@
+package rollbacks
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/disk"
+)
+
+// A server is a cluster of one real replica, at rest. It never changes: each input goes to a copy, and the result is remembered.
+type server struct {
+	id      uint64
+	earlier *server // before its last entries, so a copy or a backup may be of that; nil: the search began here
+	machine *replica.Machine
+	disk    *disk.Disk
+	now     time.Duration
+
+	origin
+	log []raft.Chain        // of all entries, also the compacted ones
+	ran [maxCommands]uint64 // the entry at which each command has run; 0: none
+}
+
+// origin says how a history came about.
+type origin struct {
+	epoch     uint64
+	losses    uint8 // rollbacks and restores so far
+	rollbacks uint8
+}
+
+// serverKey tells servers apart.
+type serverKey struct {
+	origin
+	log hash
+}
+
+// A request is an attempt of the client without its ID.
+type request struct {
+	what          byte // a command's letter, or one of those below
+	dseq, through uint64
+	pos           session.Pos
+	anchor        session.Anchor
+}
+
+const (
+	void   = 'v'
+	read   = 'r'
+	attach = 'f' // a feed
+)
+
+// An answer is a server's reply, and the server afterwards.
+type answer struct {
+	reply session.Reply
+	from  *server
+}
+
+// servers has all states of the cluster that a search has met, and the steps between them. Its maps are only looked up.
+type servers struct {
+	scope   *Scope
+	byKey   map[serverKey]*server
+	answers map[question]*answer
+	changed map[change]*server
+	checks  map[givenCheck]bool
+}
+
+type question struct {
+	to *server
+	request
+}
+
+type change struct {
+	of   *server
+	kind kind
+	origin
+}
+
+type givenCheck struct {
+	entry raft.Chain
+	check uint64
+}
+
+const (
+	account   = "ada"
+	firstDate = 1_767_225_600_000 // in Unix milliseconds
+	rowDelay  = time.Millisecond  // after which a server stores its rows, and may compact its log
+)
+
+func newServers(scope *Scope) *servers {
+	return &servers{scope, map[serverKey]*server{}, map[question]*answer{}, map[change]*server{}, map[givenCheck]bool{}}
+}
+
+// found returns a new cluster without accounts.
+func (all *servers) found() *server {
+	settings := chat.DefaultSettings()
+	settings.OpenAuth, settings.SendPerSec = true, 0
+	v := &server{origin: origin{epoch: 1}, disk: disk.New(foundingChain(1), replica.Genesis(settings))}
+	v.start(all.scope.Compact)
+	return all.findOrAdd(v)
+}
+
+func foundingChain(epoch uint64) raft.Chain { return raft.Chain{byte(epoch)} }
+
+// findOrAdd returns the first server that had the log of v. So a request that adds no entry leaves its server as it was.
+func (all *servers) findOrAdd(v *server) *server {
+	key := serverKey{origin: v.origin}
+	for _, chain := range v.log {
+		key.log = key.log.text(string(chain[:]))
+	}
+	if all.byKey[key] == nil {
+		v.runUntil(v.now + 3*rowDelay)
+		must(v.machine.Check())
+		v.id = uint64(len(all.byKey) + 1)
+		all.byKey[key] = v
+	}
+	return all.byKey[key]
+}
+
+// ask gives a server a request.
+func (all *servers) ask(to *server, r request) *answer {
+	if a := all.answers[question{to, r}]; a != nil {
+		return a
+	}
+	v := to.clone()
+	got := v.serve(r, all.command(r.what))
+	reply := session.Reply{DSeq: r.dseq, Class: got.Class, Code: got.Code, Leader: -1, Expected: got.Expected, Replayed: got.Replayed,
+		Pos: session.Pos{Epoch: got.Pos.Epoch, Index: uint64(got.Pos.Index)}, Check: got.Check}
+	if i, ok := commandIndex(r.what); ok && executed(&reply) {
+		v.ran[i] = reply.Pos.Index
+	}
+	if reply.Check != 0 {
+		all.checks[givenCheck{v.log[reply.Pos.Index-1], reply.Check}] = true
+	}
+	a := &answer{reply, all.findOrAdd(v)}
+	all.answers[question{to, r}] = a
+	return a
+}
+
+func executed(r *session.Reply) bool { return r.Class == session.Applied && !r.Replayed }
+
+// signUp is the letter of the command that has made the account before the search begins.
+const signUp = 's'
+
+func (all *servers) command(what byte) chat.Command {
+	switch {
+	case what == read, what == attach:
+		return nil
+	case what == void:
+		return chat.Void{}
+	case what == signUp, what == 'a' && all.scope.NewDevice:
+		return chat.Signup{Name: account, Token: chat.Token{1}}
+	}
+	return chat.Send{To: account, Body: string(what)}
+}
+
+// after returns the server that a change leads to.
+func (all *servers) after(c change) *server {
+	if v := all.changed[c]; v != nil {
+		return v
+	}
+	v := c.of.clone()
+	v.origin = c.origin
+	switch c.kind {
+	case othersWrite:
+		for range 2 {
+			n := byte(len(v.log))
+			v.call(replica.Call{Device: session.DeviceID{2, n}, DSeq: 1, Command: chat.Signup{Name: fmt.Sprint("other", n)}})
+		}
+	case restore:
+		backup, err := v.disk.Snapshot()
+		must(err)
+		v.disk, err = disk.FromBackup(backup, foundingChain(v.epoch))
+		must(err)
+		v.log = v.log[:backup.Of.Mark.Index]
+		v.start(all.scope.Compact)
+	case rollBack:
+		if !all.scope.WithMemory {
+			v.start(all.scope.Compact)
+		}
+	}
+	all.changed[c] = all.findOrAdd(v)
+	return all.changed[c]
+}
+
+// has reports whether an anchor names an entry of v's log. A check has 20 bits of its entry's chain, and where those are equal by
+// chance, no server can tell the entries apart.
+func (all *servers) has(v *server, a session.Anchor) bool {
+	if a.Check == 0 || a.Index > v.pos().Index {
+		return a.Index <= v.pos().Index
+	}
+	c := v.log[a.Index-1]
+	return all.checks[givenCheck{c, a.Check}] || a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
+}
+
+func (v *server) pos() session.Pos { return session.Pos{Epoch: v.epoch, Index: uint64(len(v.log))} }
+
+func (v *server) clone() *server {
+	w := *v
+	w.earlier, w.machine, w.disk, w.log = v, v.machine.Clone(), v.disk.Clone(), slices.Clone(v.log)
+	return &w
+}
+
+// start makes a machine from the disk, and waits until it leads.
+func (v *server) start(compact bool) {
+	must(v.disk.Reopen())
+	recovered, err := v.disk.Recover()
+	must(err)
+	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Chain: foundingChain(v.epoch)}, Epoch: v.epoch, Level: chat.NewestLevel, EffectDelay: rowDelay}
+	if compact {
+		cfg.KeepEntries, cfg.LogGrowth = 1, 1
+	}
+	v.machine, err = replica.New(cfg, recovered, v.now)
+	must(err)
+	v.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+	if v.runUntil(v.now + 3*time.Second); v.machine.Level() != chat.NewestLevel {
+		panic("the server does not reach the newest feature level")
+	}
+}
+
+func (v *server) runUntil(end time.Duration) {
+	for v.now < end {
+		v.step(replica.Tick{})
+		v.now = min(max(v.machine.Deadline(), v.now+rowDelay), end)
+	}
+}
+
+func (v *server) serve(r request, command chat.Command) replica.Reply {
+	c := replica.Call{Device: session.DeviceID{1}, Token: session.Token{1}, DSeq: r.dseq, Through: r.through, Command: command,
+		Pos: replica.Pos{Epoch: r.pos.Epoch, Index: raft.Index(r.pos.Index)}, Anchor: r.anchor}
+	switch r.what {
+	case read:
+		c.Query = replica.Whoami{}
+	case attach:
+		out := v.step(replica.Attach{Conn: 1, Sub: 1, Device: c.Device, Token: c.Token, Pos: c.Pos, Anchor: c.Anchor, FromCursor: true})
+		if len(out.Attached) == 0 {
+			return replica.Reply{Class: session.NotApplied}
+		}
+		return replica.Reply{Class: session.Applied, Pos: out.Attached[0].Pos, Check: out.Attached[0].Check}
+	}
+	return v.call(c)
+}
+
+func (v *server) call(c replica.Call) replica.Reply {
+	c.Conn, c.ID = 1, uint64(len(v.log))
+	c.Date = firstDate + (v.now + time.Duration(v.losses)*time.Hour).Milliseconds()
+	replies := v.step(replica.Calls{List: []replica.Call{c}}).Replies
+	if len(replies) != 1 {
+		panic(fmt.Sprintf("the server gives %d replies to one call", len(replies)))
+	}
+	return replies[0]
+}
+
+// step gives the machine an input, finishes its saves, and returns all that it has put out.
+func (v *server) step(in replica.Input) *replica.Output {
+	out := &replica.Output{}
+	for v.machine.Step(v.now, in, out); out.Save != nil; v.machine.Step(v.now, in, out) {
+		saved, err := v.disk.Save(*out.Save)
+		must(err)
+		in, out.Save = replica.Stored{Saved: saved}, nil
+		for i := raft.Index(len(v.log) + 1); i <= v.disk.Last(); i++ {
+			v.log = append(v.log, v.disk.MarkAt(i).Chain)
+		}
+	}
+	if out.Fatal != "" {
+		panic(out.Fatal)
+	}
+	return out
+}
+
+// must is for errors that only a bug in a machine can cause. The search reports the panic as a failure.
+func must(err error) {
+	if err != nil {
+		panic(err.Error())
+	}
+}

@@ -1,0 +1,130 @@
+package rollbacks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/session"
+)
+
+// state is the world at one moment. States share their slices, so nothing is changed in place.
+type state struct {
+	device
+	cluster *server
+	old     *server // the cluster before a restore, while a request may still reach it
+
+	requests, replies []packet // on their way, oldest first
+	late              []packet // each may arrive at any time, or never
+	cut               bool     // the network loses all requests, and the client does not know yet
+
+	// links has, for the connection to each address, 1 + origin.losses of the history that has answered on it; 0: none has.
+	links [addresses]uint8
+
+	left bounds
+	past
+}
+
+// The client reaches the cluster at two addresses, so it can talk to a new history while replies of the lost one are on their way.
+const addresses = 2
+
+// broken reports whether a connection leads to a cluster that is gone. The replies in it may still arrive.
+func (s *state) broken(link int) bool {
+	return s.links[link] != 0 && s.links[link] != 1+s.cluster.losses
+}
+
+// A packet is a request, or the reply to it.
+type packet struct {
+	id   uint64 // of the attempt; 0: its connection has ended, so nobody hears the reply
+	link int
+	*request
+	*answer // nil: it is a request
+}
+
+func with(list []packet, p packet) []packet { return append(slices.Clip(list), p) }
+
+func without(list []packet, drop func(packet) bool) []packet {
+	return slices.DeleteFunc(slices.Clone(list), drop)
+}
+
+func (p packet) String() string {
+	name := fmt.Sprintf("%c as #%d", p.what, p.dseq)
+	switch {
+	case p.what == read:
+		name = "a read"
+	case p.dseq > 1<<32:
+		name = "the probe"
+	case p.what == void:
+		name = fmt.Sprintf("a Void as #%d", p.dseq)
+	}
+	if p.answer == nil {
+		return name
+	}
+	return fmt.Sprintf("the reply of s%d to %s (%s)", p.link, name, describe(&p.reply))
+}
+
+func describe(r *session.Reply) string {
+	text := fmt.Sprintf("%s at entry %d", cmp.Or(r.Code, "done"), r.Pos.Index)
+	if r.Expected != 0 {
+		text += fmt.Sprintf(", #%d is free", r.Expected)
+	}
+	if r.Replayed {
+		text += ", from its record"
+	}
+	return text
+}
+
+// hash tells states apart, and is the same in every process.
+type hash uint64
+
+func (h hash) add(words ...uint64) hash {
+	for _, w := range words {
+		h = (h + 0x9e3779b97f4a7c15 ^ hash(w)) * 0xbf58476d1ce4e5b9
+		h = (h ^ h>>32) * 0x94d049bb133111eb
+		h ^= h >> 29
+	}
+	return h
+}
+
+func (h hash) text(s string) hash {
+	var word uint64
+	for i := range len(s) {
+		if word = word<<8 | uint64(s[i]); i%8 == 7 {
+			h = h.add(word)
+		}
+	}
+	return h.add(word, uint64(len(s)))
+}
+
+func bit(b bool) uint64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (s *state) hash() hash {
+	h := s.sum.add(s.cluster.id, bit(s.cut), uint64(s.past.hash())).text(string(s.left[:])).text(string(s.links[:]))
+	if s.old != nil {
+		h = h.add(s.old.id)
+	}
+	for _, list := range [][]packet{s.requests, s.replies} {
+		for _, p := range list {
+			h = h.add(uint64(p.hash()))
+		}
+	}
+	for _, p := range s.late { // in any order
+		h += p.hash()
+	}
+	return h
+}
+
+// hash covers all that the receiver and the rules read of a packet.
+func (p packet) hash() hash {
+	h := hash(0).add(p.id, uint64(p.link), uint64(p.what), p.dseq)
+	if p.answer == nil {
+		return h.add(p.through, p.pos.Epoch, p.pos.Index, p.anchor.Index, p.anchor.Check)
+	}
+	r := &p.reply
+	return h.add(uint64(r.Class), r.Expected, r.Pos.Epoch, r.Pos.Index, r.Check, bit(r.Replayed), uint64(p.from.losses)).add(p.from.ran[:]...).text(r.Code)
+}
