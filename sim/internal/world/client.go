@@ -266,6 +266,10 @@ func (c *Client) save(s *session.Save) {
 	c.saving = s
 	c.draws.outbox++
 	d := c.Roll("outbox", c.draws.outbox).Between(50*time.Microsecond, max(3*time.Millisecond, time.Duration(c.World.Plan.Knobs.Outbox)))
+	if s.History.Crossings > c.box.History.Crossings { // often slow, so that the feed meets the new history first
+		r := c.Roll("crossing", c.draws.outbox)
+		d += time.Duration(r.UpTo(3)) * r.Between(0, 500*time.Millisecond)
+	}
 	c.Later(d, "outbox", func() {
 		c.steps++
 		c.World.Mark(coverage.OutboxUntold, c.Name) // a fault that waits for it strikes a nanosecond later: the save is there, or not quite

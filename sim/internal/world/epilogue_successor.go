@@ -115,8 +115,11 @@ func (sc *successorScene) recoveryBesideCluster() {
 
 // replacedWhileDown is a restore at an old address, or a recovery anywhere.
 func (sc *successorScene) replacedWhileDown() {
-	sc.lose(sc.signer)
-	sc.restart(sc.signer.peers())
+	lost := 1 + sc.roll.UpTo(len(sc.servers)-1)
+	for _, o := range sc.servers[:lost] {
+		sc.lose(o)
+	}
+	sc.restart(sc.servers[lost:])
 	if sc.replaced = true; sc.roll.UpTo(3) > 0 {
 		sc.proof.InPlace = new(sc.signer.server.kept)
 	}
