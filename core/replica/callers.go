@@ -19,6 +19,7 @@ type caller struct {
 	conn   Conn
 	id     uint64
 	origin string // of a first contact: who gets a cell back if it was not in vain
+	token  session.Token
 }
 
 // callers wait for the same answer. There is nearly always one, who costs no list. The zero value is nobody.
@@ -69,6 +70,10 @@ func (d *door) take(a ask) callers {
 func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply, out *Output) {
 	r.Result, r.Check = m.told(req.Device, r.Result), m.checkAt(r.Pos.Index)
 	for c := range d.take(ask{req.Device, req.DSeq, req.Fingerprint}).all {
+		if req.DSeq == 1 && m.sessions.Authenticate(req.Device, c.token) == session.Impostor { // another first contact has taken the id meanwhile
+			m.refuse(&Call{Conn: c.conn, ID: c.id}, string(session.NoSession), out)
+			continue
+		}
 		r.Name = m.trueName(req.Device, cmd)
 		r.Conn, r.ID = c.conn, c.id
 		m.deliver(r, out)

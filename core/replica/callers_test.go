@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/session"
 )
 
 // A leader whose entries were cut, and who leads again, takes these commands again. It does not wait until the log has grown
@@ -31,5 +32,21 @@ func TestReelectedLeaderTakesCommandsThatWereCut(t *testing.T) {
 	again.ID++
 	if c.step(people.leader, replica.Calls{List: []replica.Call{again}}); c.applied != before+1 {
 		t.Errorf("the command is not carried out; answers: %+v", c.replies)
+	}
+}
+
+// Two first contacts bring the same device id at once. The one that comes second learns nothing of the other's result.
+func TestFirstContactThatLosesItsDeviceIDIsRefused(t *testing.T) {
+	a := start(t, nil)
+	signup := func(n byte, name string) replica.Call {
+		return replica.Call{Conn: replica.Conn(n), ID: 1, Device: session.DeviceID{1}, Token: session.Token{n}, DSeq: 1,
+			Command: chat.Signup{Name: name, Token: chat.Token{n}}}
+	}
+	a.step(replica.Calls{List: []replica.Call{signup(1, "ada"), signup(2, "bob")}})
+	a.wait(time.Second)
+	a.want(*a.answered(1, 1), session.Applied, "")
+	second := a.answered(2, 1)
+	if a.want(*second, session.NotApplied, string(session.NoSession)); second.Result != (chat.Result{}) {
+		t.Errorf("it is told %+v", second.Result)
 	}
 }

@@ -196,7 +196,7 @@ func (m *Machine) enqueue(w waiting, out *Output) {
 		return
 	}
 	a := w.ask()
-	who := caller{w.call.Conn, w.call.ID, w.origin()}
+	who := caller{w.call.Conn, w.call.ID, w.origin(), w.call.Token}
 	those := m.door.waiting[a]
 	m.door.waiting[a] = those.and(who)
 	if !those.some {
