@@ -41,7 +41,7 @@ func TestErasureUnderFaults(t *testing.T) {
 // One feed shows an edit whose author it does not name, and a later one shows that event as erased. The judge takes them for the same.
 func TestEditWithoutAuthorMayBeErasedLater(t *testing.T) {
 	t.Parallel()
-	if r := Run(Generate(1355734503, Lite)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(1355734503, Lite)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }

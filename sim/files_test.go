@@ -10,7 +10,7 @@ import (
 func TestDownloadFromAServerFarBehind(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	if r := Run(Generate(55102964, Std)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(55102964, Std)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }
@@ -19,7 +19,7 @@ func TestDownloadFromAServerFarBehind(t *testing.T) {
 func TestUploadAtAServerThatTheLoadOutruns(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	if r := Run(Generate(60206528, Std)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(60206528, Std)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }

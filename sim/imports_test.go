@@ -41,7 +41,7 @@ func TestImportsAndPostsUnderFaults(t *testing.T) {
 // An import makes an account while somebody logs in to it. No password opens it, so that person gives up, and the world ends.
 func TestLoginMeetsAnImportedAccount(t *testing.T) {
 	t.Parallel()
-	if r := Run(Generate(1621121563, Lite)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(1621121563, Lite)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }
@@ -49,7 +49,7 @@ func TestLoginMeetsAnImportedAccount(t *testing.T) {
 // A follower gets the entry of its post inside a snapshot. It tells the sender to ask again, and does not let it wait.
 func TestPostIsAnsweredAfterASnapshot(t *testing.T) {
 	t.Parallel()
-	if r := Run(Generate(1166869061, Lite)); r.Failure != nil {
+	if r := Run(withUniqueIdentifiers(1166869061, Lite)); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }

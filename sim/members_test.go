@@ -35,7 +35,7 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	p := Generate(1340645488, Std)
+	p := withUniqueIdentifiers(1340645488, Std)
 	p.Knobs.CutWithRows, p.Knobs.KeepAway = false, 0 // they would make it another world
 	p, _ = p.Without(string(plan.Downgrade), string(plan.FoundedWithRooms), string(plan.RotLog), string(plan.ReadCondemned))
 	if r := Run(p); r.Failure != nil {

@@ -65,6 +65,7 @@ type Message struct {
 	files    []*File
 	activity past[*activity]
 	stored   []string // core's bytes of the newest activity, and what sweeps have made of them. The next evidence must be one of these
+	unpruned string   // the last of these when an erased account took something from the activity
 	swept    uint64   // the entry of the sweep that took all its texts
 	hidden   uint64   // how many messages up to this one are shown only in threads
 }

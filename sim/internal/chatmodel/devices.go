@@ -40,6 +40,9 @@ type login struct {
 	date  int64
 }
 
+// Label is what the last login has called the device.
+func (d *Device) Label() string { return d.login.now().label }
+
 // Device finds an open device, or gives nil.
 func (m *Model) Device(id chat.DeviceID) *Device {
 	if d := m.devices[id]; d != nil && d.until == 0 {

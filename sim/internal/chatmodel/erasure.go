@@ -184,6 +184,9 @@ func (m *Model) eraseAccount(a *Account) {
 			t.reactions, t.pinnedBy = left, when(!own, t.pinnedBy)
 			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool { return len(t.reactors(emoji)) == 0 })
 			msg.activity.set(m.at.Index, &t)
+			if len(msg.stored) > 0 {
+				msg.unpruned = msg.stored[len(msg.stored)-1]
+			}
 		}
 	}
 	m.forgetErased(a)
@@ -228,6 +231,20 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 		msg.stored = append(msg.stored, activities[i].Bytes)
 		m.compareShown(ofErasure, e, msg, &activities[i])
 	}
+}
+
+// Unblanked finds a message whose rows still have a text or a reaction of an erased account, and are not about to be deleted; or nil.
+func (m *Model) Unblanked() *Message {
+	for _, v := range m.conversations {
+		for _, msg := range v.Messages[v.Erased(Now):] {
+			author := m.Account(msg.Author)
+			hasText := author.Erased(Now) && msg.swept == 0 && msg.At(author.erased-1).Body != ""
+			if hasText || msg.unpruned != "" && msg.unpruned == msg.stored[len(msg.stored)-1] {
+				return msg
+			}
+		}
+	}
+	return nil
 }
 
 // written gives the rows that an entry writes into some tables.

@@ -2,6 +2,7 @@ package chatmodel
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -25,6 +26,12 @@ type Program struct {
 }
 
 const hookNotice = "added the webhook "
+
+// HashOf makes the hash of a token, an invite or a reset link out of a number.
+func HashOf(n uint64) (hash chat.InviteHash) {
+	binary.BigEndian.PutUint64(hash[:], n)
+	return hash
+}
 
 // Tokens lists the hashes of all that were ever in force, the newest last.
 func (m *Model) Tokens() []chat.InviteHash { return m.tokens }

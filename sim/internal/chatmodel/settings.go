@@ -110,6 +110,9 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	return chat.Result{}
 }
 
+// Setting is the present value of one.
+func (m *Model) Setting(name string) string { return m.settings.texts[name].now() }
+
 // show notes the value that a setting has from an entry on.
 func (s *settings) show(pos uint64, name, value string) {
 	text := s.texts[name]

@@ -99,8 +99,11 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
 			c.appliedAt = k.erasure.lives[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
-			if q, ok := c.Query.(replica.Operate); ok {
+			switch q := c.Query.(type) {
+			case replica.Operate:
 				k.operatorGave(q.Command, 1)
+			case replica.Post:
+				k.posts = append(k.posts, q)
 			}
 			if c.Command == nil {
 				continue

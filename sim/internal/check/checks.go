@@ -54,6 +54,7 @@ type Checks struct {
 	notify      *notifyCheck // nil: the world has no notifications
 	erasure     erasureCheck
 	workspaces  []*chatmodel.Workspace // that importers have been given. They outlast a restore
+	posts       []replica.Post         // that servers have been given. So do these
 	rewinding   bool                   // entries are committed anew after a restore or a rollback, and the disks are not those of that time
 	contact     [plan.MaxMachines + 1]contact
 	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
@@ -74,10 +75,10 @@ func New(w view.World, found Findings) *Checks {
 	return k
 }
 
-// reset forgets all but the counts and the workspaces.
+// reset forgets all but the counts, the workspaces and the posts.
 func (k *Checks) reset() {
 	p := k.w.Plan()
-	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
+	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces, posts: k.posts,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
 		Ledger: newLedger(k), attempts: map[commandID]attempts{},
 		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},

@@ -80,6 +80,9 @@ func (k *Checks) erasureApplied(a Applied) {
 	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
 		k.erasure.given[text]++
 	}
+	if _, step := a.Command.(chat.BlankErased); step {
+		k.walked(a.Entry.Index)
+	}
 	if !a.Outcome.ErasedChanged {
 		return
 	}
@@ -94,6 +97,18 @@ func (k *Checks) erasureApplied(a Applied) {
 	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.Leapt()
 	if aged := k.between(1, a.Entry.Index); aged > passed {
 		k.fail(ofErasure, "messages have aged by %v at entry %d, and at most %v have passed", aged, a.Entry.Index, passed)
+	}
+}
+
+// walked demands that the last walk leaves nothing of an erased account. The walk for the next account would hide that.
+func (k *Checks) walked(at raft.Index) {
+	if _, walking := k.Ledger.Chat.Sweeps(); walking || k.w.Plan().Beyond || len(k.w.WrongRows()) > 0 {
+		return
+	}
+	k.Looked(ofErasure)
+	if msg := k.Ledger.Model.Unblanked(); msg != nil {
+		k.fail(ofErasure, "the sweep ends, and a row still has a text or a reaction of an erased account\nit is message %d of conversation %d, from entry %d; entry %d ends the sweep",
+			msg.Seq, msg.Conversation, msg.Index, at)
 	}
 }
 
@@ -190,15 +205,15 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 // shortRetention is the longest that a world waits for.
 const shortRetention = 10 * time.Second
 
-// Unerased says what is still to expire, to be swept or to be purged, or nothing.
-func (k *Checks) Unerased() string {
+// Unerased says what the entries up to a position have left to expire, to be swept or to be purged, or nothing.
+func (k *Checks) Unerased(upTo uint64) string {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
 		keep, next := m.Retention(v, chatmodel.Now), v.Erased(chatmodel.Now)
-		if v.Swept() < next {
+		if v.Swept() < v.Erased(upTo) {
 			return fmt.Sprintf("erased messages are not swept\nthey are %d to %d of conversation %d", v.Swept()+1, next, v.ID)
 		}
-		if keep == 0 || next == v.Last() {
+		if keep == 0 || next == v.Last() || v.Messages[next].Index > upTo {
 			continue
 		}
 		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention || age > keep+keep/10 {
@@ -208,7 +223,7 @@ func (k *Checks) Unerased() string {
 	if _, walking := k.Ledger.Chat.Sweeps(); walking {
 		return "the sweep that blanks texts does not end"
 	}
-	last := raft.Index(k.Ledger.Chat.LastErasure())
+	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))
 	for _, s := range k.mustErase() {
 		if status := &s.Status.Erasure; status.Purged < last {
 			return fmt.Sprintf("n%d does not purge\nit is at entry %d of %d, and says %q", s.ID, status.Purged, last, status.Why)

@@ -43,6 +43,9 @@ func (k *Checks) importApplied(a Applied) {
 		}
 	case chat.ImportMessage:
 		if m.MessageOf(index) != nil {
+			if _, walking := k.Ledger.Chat.Sweeps(); walking {
+				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d", index)
+			}
 			call := describe.Call(c)
 			call.Dev, call.Dseq = lin.Operator, importedFrom+index
 			k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})

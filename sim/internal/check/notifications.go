@@ -241,9 +241,9 @@ func (n *notifyCheck) answered(a Answer) {
 	}
 }
 
-// NotificationOwed names a message that is yet to be handed to a push service, or nothing. It leaves out one service, and the accounts
+// NotificationOwed names a message up to an entry that is yet to be handed to a push service, or nothing. It leaves out one service, and the accounts
 // that want silence at one of the dates.
-func (k *Checks) NotificationOwed(except string, dates ...int64) string {
+func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) string {
 	m := k.Ledger.Model
 	if m.PushUnconfirmed(chatmodel.Now, k.w.Epoch()) {
 		return ""
@@ -252,7 +252,7 @@ func (k *Checks) NotificationOwed(except string, dates ...int64) string {
 		// Cluster time runs on behind the last entry.
 		owed := k.notify.owed(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
 		silent := slices.ContainsFunc(dates, func(date int64) bool { return sub.Device.Account.Silent(chatmodel.Now, date) })
-		if service := m.Service(sub.Endpoint, chatmodel.Now).Name; len(owed) > 0 && service != except && !silent {
+		if service := m.Service(sub.Endpoint, chatmodel.Now).Name; len(owed) > 0 && owed[0].Index <= upTo && service != except && !silent {
 			return fmt.Sprintf("the message is %s\nit is owed to device %s, at %s", m.AlertText(owed[0]), deviceText(sub.Device.ID), service)
 		}
 	}

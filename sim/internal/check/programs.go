@@ -1,13 +1,16 @@
 package check
 
 import (
+	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/linearizability/transcribe"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
@@ -56,6 +59,11 @@ func (k *Checks) programApplied(a Applied) {
 		if l.Model.MessageOf(uint64(a.Entry.Index)) == nil {
 			return
 		}
+		sent := func(q replica.Post) bool { return q.Hash == c.Hash && q.Key == c.Key && isCutFrom(c.Body, q.Body) }
+		if !slices.ContainsFunc(k.posts, sent) {
+			k.fail(ofPrograms, "a post is stored with a text that nobody has sent with its token and key\nit is entry %d", a.Entry.Index)
+		}
+		binary.BigEndian.PutUint64(c.Key[8:], uint64(result.UID)) // a key is the program's, and a token may have been another's
 		if l.Model.Holder(c.Hash, uint64(a.Entry.Index)).Room != nil {
 			c.To = ""
 		}
@@ -77,33 +85,40 @@ func (k *Checks) postAnswered(a Answer) {
 // wrongPostAnswer names the rule that an answer breaks, or nothing.
 func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
-	p := m.Holder(q.Hash, pos)
 	switch {
-	case p == nil && r.Result.Code == chat.NoSuchHook:
+	case r.Result.Code == chat.NoSuchHook && m.Holder(q.Hash, pos) == nil:
 		k.found.Mark(postRevoked, a.Server.Name)
 		return ""
-	case p == nil, m.Holder(q.Hash, uint64(a.Call.committed)) == nil:
-		return "takes a token that is revoked"
 	case r.Class == session.Rejected:
 		cmd, decided := m.Decided(pos)
-		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || decided != r.Result {
+		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isCutFrom(c.Body, q.Body) || decided != r.Result {
 			return "refuses a post that its entry has not refused"
 		}
 		return ""
 	}
-	msg := p.Posted(q.Key)
-	if msg == nil {
-		return "acknowledges a post that is not stored"
+	var p *chatmodel.Program // a token may go from one to another during the call
+	for at := a.Call.committed; at <= max(a.Call.committed, a.Server.Status.Applied); at++ {
+		if holder := m.Holder(q.Hash, uint64(at)); p == nil || holder != nil && holder.Account.UID == r.Result.UID {
+			p = holder
+		}
 	}
-	kept, cut := strings.CutSuffix(msg.Body, "…")
-	switch {
+	if p == nil {
+		return "takes a token that is revoked"
+	}
+	switch msg := p.Posted(q.Key); {
+	case msg == nil:
+		return "acknowledges a post that is not stored"
 	case r.Result != m.PostResult(msg), msg.Index != pos:
 		return "acknowledges a post with the place of another message"
-	case msg.Body != q.Body && !(cut && strings.HasPrefix(q.Body, kept)):
-		return "acknowledges a post that is stored with another text"
 	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
 		return "calls a post new that was stored before it came"
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
 	return ""
+}
+
+// isCutFrom says that a text is the one that was sent, or its beginning with the mark of a cut.
+func isCutFrom(text, sent string) bool {
+	kept, cut := strings.CutSuffix(text, "…")
+	return text == sent || cut && strings.HasPrefix(sent, kept)
 }

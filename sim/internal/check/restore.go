@@ -43,6 +43,12 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	k.Log[to-1].Chain, k.operated, k.rewinding = chain, nil, false
 }
 
+// Founded makes the checkers forget everything, because a new cluster begins.
+func (k *Checks) Founded() {
+	k.workspaces, k.posts = nil, nil
+	k.reset()
+}
+
 // RolledBack makes the checkers forget all behind an entry, because every server was put back to a copy that ends there.
 func (k *Checks) RolledBack(to raft.Index) {
 	configs, contact := k.Configs, k.contact

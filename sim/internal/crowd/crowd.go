@@ -42,6 +42,7 @@ type Order struct {
 	Command chat.Command
 	Query   replica.Query
 	Invite  chat.InviteHash
+	Token   chat.Token // if not zero, the command is a first contact with this token, whoever has the device's id
 }
 
 // TokenOf is the token of a device that the crowd has made.

@@ -42,8 +42,11 @@ func Card(c *Case) string {
 			line("again", "%s", text)
 		}
 	}
-	room := max(0, cardLines-cardEnd-strings.Count(b.String(), "\n"))
-	for _, text := range f.State[max(0, len(f.State)-room):] { // of a rough restore's story, the end matters most
+	room := func() int { return max(0, cardLines-cardEnd-strings.Count(b.String(), "\n")) }
+	for _, text := range f.Past[max(0, len(f.Past)-room()):] {
+		line("past", "%s", c.Tape.WithClientNames(text))
+	}
+	for _, text := range f.State[max(0, len(f.State)-room()):] { // of a rough restore's story, the end matters most
 		line("then", "%s", text)
 	}
 	for i, l := range c.Story() {

@@ -26,7 +26,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		healed = t.Steps[t.Facts[i].Step].At
 	}
 	aboutServers := slices.ContainsFunc(named, func(w tape.Who) bool { return w.Kind == 'n' })
-	aboutState := c.aboutState()
+	aboutState, founding := c.aboutState(), c.founding()
 	steps = map[int]bool{}
 	for i := range t.Facts {
 		f := &t.Facts[i]
@@ -44,6 +44,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		direct := slices.Contains(named, f.To)
 		struckThem := direct || f.To.Kind == 0 && aboutServers
 		switch kind := plan.FaultKind(f.Text); {
+		case f.Step < founding:
 		case c.Was != nil:
 			steps[f.Step] = true
 		case kind == plan.ClockJump || kind == plan.ClockFreeze: // a wall clock decides little, such as the end of a join token
@@ -55,6 +56,15 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		}
 	}
 	return steps, all
+}
+
+// founding is the step with which the cluster began that has failed. Nothing before it bears on the failure.
+func (c *Case) founding() int {
+	i := slices.IndexFunc(c.Tape.Facts, func(f tape.Fact) bool { return f.Kind == tape.FactFault && f.Text == tape.Founded })
+	if i < 0 || c.Result.Failure.Checker == "history" {
+		return 0
+	}
+	return c.Tape.Facts[i].Step
 }
 
 // aboutState says that the failure lies in what committed entries come to. How they came to be committed does not matter then.

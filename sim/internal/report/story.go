@@ -70,10 +70,7 @@ func (c *Case) Story() []Line {
 		step, score int
 	}
 	var all []candidate
-	for i := range t.Steps {
-		if i > crux[len(crux)-1] {
-			break
-		}
+	for i := c.founding(); i <= crux[len(crux)-1]; i++ {
 		if first := t.FactsOf(i); len(first) > 0 && first[0].Kind == tape.FactFault && !faults[i] && !slices.Contains(crux, i) {
 			continue
 		}
@@ -128,9 +125,9 @@ func (c *Case) Story() []Line {
 	return lines
 }
 
-// changesState says that a fact is a fault, the answer to an entry that matters, or how the one who fails got its state.
+// changesState says that a fact is a fault, a note, the answer to an entry that matters, or how the one who fails got its state.
 func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
-	return f.Kind == tape.FactFault || f.Kind == tape.FactReply && m.entry(f.N, f.N) || f.On == hero && f.Kind == tape.FactBorn
+	return f.Kind == tape.FactFault || f.Kind == tape.FactNote || f.Kind == tape.FactReply && m.entry(f.N, f.N) || f.On == hero && f.Kind == tape.FactBorn
 }
 
 // matters are the numbers that a failure names, by the word before them.
@@ -169,6 +166,8 @@ func factScore(f *tape.Fact, m matters, inCone bool) int {
 		return 1000
 	case tape.FactFault:
 		return 110
+	case tape.FactNote:
+		score = noteScore(f, m)
 	case tape.FactMembers:
 		if score = 45; m.entry(f.N, f.N) {
 			score = 95
@@ -207,6 +206,20 @@ func factScore(f *tape.Fact, m matters, inCone bool) int {
 		score += 25
 	}
 	return score
+}
+
+// noteScore prefers what a shell does with a file or a conversation that the failure names, and stages of jobs that were held back.
+func noteScore(f *tape.Fact, m matters) int {
+	words := strings.Fields(f.Text)
+	for i := 1; i < len(words); i++ {
+		if n, _ := strconv.ParseUint(strings.TrimRight(words[i], ",:"), 10, 64); (words[i-1] == "file" || words[i-1] == "conversation") && m[words[i-1]][n] {
+			return 85
+		}
+	}
+	if strings.HasPrefix(f.Text, tape.Delayed) || strings.HasPrefix(f.Text, tape.Resumed) {
+		return 60
+	}
+	return 0
 }
 
 func roleScore(f *tape.Fact, m matters) int {

@@ -38,6 +38,7 @@ type Failure struct {
 	Event   uint64
 	State   []string // of each replica, then
 	Entries []string // what the committed entries hold that Text is about
+	Past    []string // what has happened to the files, subscriptions and conversations that Text names, the oldest first
 }
 
 func (f *Failure) Error() string {

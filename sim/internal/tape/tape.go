@@ -175,3 +175,12 @@ const (
 
 // NameDevice notes whose a device is: the history names devices, people think of clients.
 func (t *Tape) NameDevice(id, name string) { t.devices = append(t.devices, [2]string{id, name}) }
+
+// How the notes begin that tell of a stage of a job which the world holds back.
+const (
+	Delayed = "has to wait for:"
+	Resumed = "goes on with:"
+)
+
+// Founded is what an epilogue announces when it replaces the cluster with an empty one.
+const Founded = "a new cluster is founded"

@@ -1,12 +1,12 @@
 package workload
 
 import (
-	"encoding/binary"
 	"fmt"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -64,21 +64,21 @@ func askServer(w *world.World, r *plan.Roll, cmd chat.Command) {
 	w.Servers[r.UpTo(len(w.Servers))].Operate(r, cmd)
 }
 
-func drawInvite(r *plan.Roll) chat.CreateInvite {
+func drawInvite(w *world.World, r *plan.Roll) chat.CreateInvite {
 	cmd := chat.CreateInvite{Uses: uint64(1 + r.UpTo(3)), LifeNs: int64(r.Between(time.Millisecond, 10*time.Second)), Admin: r.UpTo(3) == 0}
-	binary.BigEndian.PutUint64(cmd.Hash[:], r.Next()|1)
+	cmd.Hash = chatmodel.HashOf(w.Identifier(r.Next() | 1))
 	return cmd
 }
 
 // inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try, or one that never was.
 func inviteOrRevoke(w *world.World, r *plan.Roll) chat.Command {
 	if r.UpTo(3) > 0 {
-		return drawInvite(r)
+		return drawInvite(w, r)
 	}
 	if hash, made := w.Checks.Ledger.Model.RecentInvite(r.UpTo); made {
 		return chat.RevokeInvite{Hash: hash}
 	}
-	return chat.RevokeInvite{Hash: drawInvite(r).Hash}
+	return chat.RevokeInvite{Hash: drawInvite(w, r).Hash}
 }
 
 func isAdmin(c *world.Client) bool {
@@ -119,11 +119,11 @@ func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 // inviteAsThief makes an invite that lasts, while an operator makes one that ends earlier. Then the operator revokes the thief's, or
 // resets the password.
 func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
-	stolen := drawInvite(r)
+	stolen := drawInvite(c.World, r)
 	stolen.LifeNs = int64(time.Minute)
 	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash}, chat.SetPassword{Name: world.AccountName(c.Account), Hash: fmt.Sprint(check.OperatorSalt, op.ID)}}
 	askUpgrade(c.World, r)
-	askServer(c.World, r, drawInvite(r))
+	askServer(c.World, r, drawInvite(c.World, r))
 	c.Submit(stolen, false, func(reply *replica.Reply, code string) {
 		later := c.Roll("thief", uint64(op.ID))
 		askServer(c.World, later, remedies[later.UpTo(len(remedies))])
@@ -139,7 +139,7 @@ func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
 	case made:
 		c.Invite = hash
 	case r.UpTo(4) == 0:
-		c.Invite = drawInvite(r).Hash
+		c.Invite = drawInvite(c.World, r).Hash
 	default:
 		return
 	}

@@ -64,7 +64,7 @@ func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Durati
 	update := chat.UpdateOrder{Name: name, Order: cert.Order}
 	switch n := r.UpTo(8); {
 	case !cert.Open || n == 0:
-		return chat.BeginOrder{Name: name, Server: self, Order: r.Next(), DateMs: dateMs, Addresses: fmt.Sprint(r.UpTo(2)),
+		return chat.BeginOrder{Name: name, Server: self, Order: w.Identifier(r.Next()), DateMs: dateMs, Addresses: fmt.Sprint(r.UpTo(2)),
 			Up: uint64(1 + r.UpTo(3)), Down: uint64(r.UpTo(2)) * cert.Server, BadRecords: r.UpTo(8) == 0}
 	case cert.Token == "" && n > 1:
 		update.Token = fmt.Sprint("token ", cert.Order)

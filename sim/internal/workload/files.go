@@ -37,10 +37,13 @@ func addFiles(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawUpload is now and then empty, or has the same bytes as other files. Its name is unique, because it may be all of a message.
+// drawUpload is now and then empty, or has the same bytes as other files. Its name is unique, unless identifiers collide.
 func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 	name := fmt.Sprintf("f%d.%d.%d", c.Number, op.ID, i)
 	u := world.Upload{Name: pick(r, "", "", "../", "@u0 `") + name, Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)], Type: "text/plain"}
+	if w := c.World; w.Collides() {
+		u.Name, u.Bytes = fmt.Sprint("f", byte(w.Identifier(r.Next()))), fmt.Sprintf("%08x", uint32(w.Identifier(r.Next())))+pick(r, "", "", "", " and more")
+	}
 	switch r.UpTo(24) {
 	case 0:
 		u.Bytes = ""
@@ -86,6 +89,9 @@ func sendOf(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.S
 	}
 	v, root := meetingPlace(c, r)
 	cmd := chat.Send{To: address(c, r, v), Body: chat.WithFiles(pick(r, "", text(c, r, op, 0)), names...), Files: chat.FileIDsOf(ids...)}
+	if c.World.Collides() { // the names alone would not make the text unique
+		cmd.Body = chat.WithFiles(text(c, r, op, 0), names...)
+	}
 	switch kind := r.UpTo(8); {
 	case kind < 2 && root != 0:
 		cmd.ReplyTo, cmd.Placement = root, pick(r, chat.InThread, chat.InBoth)

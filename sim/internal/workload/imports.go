@@ -61,14 +61,15 @@ func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 	if n, running := c.World.Imports(); n == most || n > 0 && (running || r.UpTo(2) == 0) {
 		meetImport(c, r, op)
 	} else {
-		c.World.Import(drawWorkspace(c, r, 'i'+rune(n)))
+		c.World.Import(drawWorkspace(c.World, r, n))
 	}
 }
 
-// drawWorkspace gives all sources and texts a letter of their own.
-func drawWorkspace(c *world.Client, r *plan.Roll, letter rune) *chatmodel.Workspace {
-	d := workspaceDraft{r: r, letter: letter}
-	for n := range min(3, c.World.Plan.Clients) {
+// drawWorkspace gives all sources and texts a letter of their own. If identifiers collide, two workspaces share people, a
+// conversation may have the source of a person, and all conversations have the same marks.
+func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
+	d := workspaceDraft{r: r, nth: nth, collides: w.Collides()}
+	for n := range min(3, w.Plan.Clients) {
 		d.addPerson(n, chat.AsMember)
 	}
 	for n := 0; len(d.People) < 4; n++ {
@@ -80,27 +81,38 @@ func drawWorkspace(c *world.Client, r *plan.Roll, letter rune) *chatmodel.Worksp
 	}
 	d.talkers = len(d.People)
 	d.addPerson(pick(r, 0, firstBot), chat.AsLabel)
-	for range 2 + r.UpTo(3) {
+	for range 2 + r.UpTo(mostChannels-1) {
 		d.addChannel()
 	}
 	return &d.Workspace
 }
 
+const mostChannels = 4
+
 type workspaceDraft struct {
 	chatmodel.Workspace
-	r       *plan.Roll
-	letter  rune
-	serial  int
-	talkers int // so many of the first people can be members
+	r        *plan.Roll
+	nth      int
+	collides bool
+	serial   int
+	talkers  int // so many of the first people can be members
 }
 
 func (d *workspaceDraft) unique() string {
 	d.serial++
-	return fmt.Sprintf("%c%d", d.letter, d.serial)
+	return fmt.Sprintf("%c%d", 'i'+rune(d.nth), d.serial)
+}
+
+// source is unique, or if identifiers collide the nth of a pool.
+func (d *workspaceDraft) source(nth int) string {
+	if d.collides {
+		return fmt.Sprint("s", nth)
+	}
+	return d.unique()
 }
 
 func (d *workspaceDraft) addPerson(account int, role chat.ImportRole) {
-	d.People = append(d.People, chat.ImportAccount{Source: d.unique(), Name: world.AccountName(account), Role: role,
+	d.People = append(d.People, chat.ImportAccount{Source: d.source((d.nth/2*10+account)*int(chat.AsLabel) + int(role)), Name: world.AccountName(account), Role: role,
 		DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
 }
 
@@ -117,7 +129,7 @@ func (d *workspaceDraft) some(n int) (places []chat.UID) {
 
 func (d *workspaceDraft) addChannel() {
 	r, ch := d.r, &chatmodel.Channel{}
-	ch.Begin = chat.BeginImport{Source: d.unique(), Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
+	ch.Begin = chat.BeginImport{Source: d.source(d.nth*mostChannels + len(d.Channels)), Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
 	authors, messages := append(d.some(d.talkers), chat.UID(len(d.People)), 0), r.UpTo(10)
 	switch kind := r.UpTo(6); kind {
 	case 0, 1:
@@ -159,7 +171,7 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 		x.Body, x.Edited = "", false
 	}
 	for _, emoji := range []string{chatmodel.Emoji()[0], chatmodel.Emoji()[2], chatmodel.CustomEmoji} {
-		if x.Body != "" && r.UpTo(6) == 0 {
+		if x.Body != "" && (r.UpTo(6) == 0 || d.collides && seq < 3) { // most threads begin there
 			x.Reactions = append(x.Reactions, chat.ImportedReaction{Emoji: emoji, By: people[r.UpTo(len(people)):]})
 		}
 	}
@@ -168,6 +180,9 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 	}
 	if x.Body != "" && !x.Notice && r.UpTo(8) == 0 {
 		x.FileName, x.FileBytes = "f"+x.Mark, fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)]
+	}
+	if d.collides {
+		x.Mark = d.source(int(seq))
 	}
 	ch.Messages = append(ch.Messages, x)
 }

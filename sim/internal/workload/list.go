@@ -57,6 +57,8 @@ func Features() []world.Feature {
 		importsFeature(),
 		programsFeature(),
 		world.Successors(),
+		world.Collisions(),
+		jobsFeature(),
 	}
 }
 

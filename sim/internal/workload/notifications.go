@@ -93,7 +93,20 @@ func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe 
 		askServer(c.World, r, chat.Set{Name: "push-hosts", Value: world.AddedPushHosts})
 		host = world.PushHosts()[0]
 	}
+	if c.World.Collides() && r.UpTo(2) == 0 {
+		return pooledSubscription(c.World, r)
+	}
 	return c.World.Subscription(host, fmt.Sprint("s", op.ID, pick(r, "", "", "", "", "-small")))
+}
+
+// pooledSubscription has an endpoint and keys that other devices may have, together or apart.
+func pooledSubscription(w *world.World, r *plan.Roll) chat.Subscribe {
+	draw := func() chat.Subscribe {
+		return w.Subscription(pick(r, world.PushHosts()[0], world.PushHosts()[4]), fmt.Sprint("s", byte(w.Identifier(r.Next()))))
+	}
+	cmd := draw()
+	cmd.Endpoint = draw().Endpoint
+	return cmd
 }
 
 func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {

@@ -77,7 +77,7 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 	case r.UpTo(2) == 0:
 		joinAsGuest(c, r, op)
 	default:
-		invite := drawInvite(r)
+		invite := drawInvite(c.World, r)
 		invite.Admin, invite.Guest, invite.LifeNs = false, true, int64(time.Minute)
 		askServer(c.World, r, invite)
 	}

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -50,9 +49,9 @@ func addPrograms(p *plan.Plan, r *plan.Roll) {
 }
 
 // drawToken is the hash of a new token, and seldom of none.
-func drawToken(r *plan.Roll) (hash chat.InviteHash) {
+func drawToken(c *world.Client, r *plan.Roll) (hash chat.InviteHash) {
 	if r.UpTo(16) > 0 {
-		binary.BigEndian.PutUint64(hash[:], r.Next()|1)
+		hash = chatmodel.HashOf(c.World.Identifier(r.Next() | 1))
 	}
 	return hash
 }
@@ -86,13 +85,13 @@ func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
 			return
 		}
 	}
-	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", world.AccountName(op.To)), Hash: drawToken(r)})
+	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", world.AccountName(op.To)), Hash: drawToken(c, r)})
 }
 
 func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	number := firstBot + r.UpTo(botNames)
 	name := world.AccountName(number)
-	var cmd chat.Command = chat.CreateBot{Name: name, Hash: drawToken(r)}
+	var cmd chat.Command = chat.CreateBot{Name: name, Hash: drawToken(c, r)}
 	switch kind := r.UpTo(8); {
 	case model(c).Named(name, chatmodel.Now) == nil:
 	case kind < 2:
@@ -103,9 +102,9 @@ func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	case kind == 4:
 		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name}, chat.CreateReset{Name: name, Hash: drawCode(r), LifeNs: 1},
-			chat.SetBotToken{Name: world.AccountName(op.To), Hash: drawToken(r)})
+			chat.SetBotToken{Name: world.AccountName(op.To), Hash: drawToken(c, r)})
 	default:
-		cmd = chat.SetBotToken{Name: name, Hash: pick(r, drawToken(r), drawToken(r), chat.InviteHash{})}
+		cmd = chat.SetBotToken{Name: name, Hash: pick(r, drawToken(c, r), drawToken(c, r), chat.InviteHash{})}
 	}
 	if isAdmin(c) {
 		c.Send(cmd)

@@ -94,6 +94,9 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) {
 		}
 		given[o.Device]++
 		in.Command, in.DSeq, in.Origin = o.Command, in.Through+given[o.Device], describe.Device(in.Device)
+		if o.Token != (chat.Token{}) {
+			in.Token, in.DSeq, in.Through = session.Token(o.Token), 1, 0
+		}
 		if in.Secret = w.Plan.Password && check.NeedsSecret(in.Command); in.Secret {
 			s.passwords[call{in.Conn, in.ID}] = (&Client{World: w}).typed(in)
 		}

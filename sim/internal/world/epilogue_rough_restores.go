@@ -45,6 +45,6 @@ func (w *World) playRoughRestores(seed uint64) {
 	w.announce("devices live through restores and rollbacks, with small clusters of their own")
 	w.fail("restore", "%s", r.Failure)
 	if f := w.failure; f != nil { // the world's own servers have no part in it
-		f.Entries, f.State = nil, r.Story
+		f.Entries, f.Past, f.State = nil, nil, r.Story
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
@@ -116,9 +117,9 @@ func (w *World) settleErasure() {
 		return
 	}
 	end := w.now + erasureLimit
-	for ; w.failure == nil && !w.atlas.excused() && w.Checks.Unerased() != ""; w.run(w.now + 200*time.Millisecond) {
+	for ; w.failure == nil && !w.atlas.excused() && w.Checks.Unerased(chatmodel.Now) != ""; w.run(w.now + 200*time.Millisecond) {
 		if w.now > end {
-			w.fail("erasure", "%s\nthat is %v after all has healed", w.Checks.Unerased(), erasureLimit)
+			w.fail("erasure", "%s\nthat is %v after all has healed", w.Checks.Unerased(chatmodel.Now), erasureLimit)
 		}
 	}
 	if w.failure == nil && !w.atlas.excused() {

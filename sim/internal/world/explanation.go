@@ -1,13 +1,16 @@
 package world
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )
@@ -56,6 +59,78 @@ func (w *World) entriesBehind(text string) (lines []string) {
 		lines = append(lines, fmt.Sprintf("%d of term %d: %s", n, e.Term, w.entryText(e)))
 	}
 	return lines
+}
+
+// pastOf tells the history of the files, subscriptions, conversations and tokens that a failure names, in the order of time. It includes
+// the last snapshots of the first server that the failure names, or else of the leader.
+func (w *World) pastOf(checker, text string) (lines []string) {
+	const mostEntries, mostSnapshots = 10, 2
+	type line struct {
+		at   time.Duration
+		text string
+	}
+	var list []line
+	var entries []uint64
+	if checker != "liveness" && checker != "history" { // the first lists all that servers do, and the judge comes after the epilogues
+		entries = w.model().History(w.namedIn(checker, text))
+	}
+	for _, n := range slices.Sorted(slices.Values(entries[:min(len(entries), mostEntries)])) {
+		list = append(list, line{w.Checks.CommittedAt[n-1], fmt.Sprintf("entry %d: %s", n, w.entryText(w.Checks.Log[n-1]))})
+	}
+	s := w.leader()
+	if who := tape.FirstNamed(text); who.Kind == 'n' && who.N >= 1 && who.N <= len(w.Servers) {
+		s = w.Servers[who.N-1]
+	}
+	if s != nil && checker != "history" {
+		for _, in := range s.installed[max(0, len(s.installed)-mostSnapshots):] {
+			list = append(list, line{in.at, fmt.Sprintf("n%d installs the snapshot of entry %d, having applied %d", s.ID, in.index, in.had)})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b line) int { return cmp.Compare(a.at, b.at) })
+	for _, l := range list {
+		lines = append(lines, describe.Seconds(l.at)+"  "+l.text)
+	}
+	return lines
+}
+
+// namedIn finds what a failure names: by a number, a name, a quoted text, or by an entry about it.
+func (w *World) namedIn(checker, text string) (s chatmodel.Subjects) {
+	m, words := w.model(), strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:(){}[]\n\"", r) })
+	var entries []uint64
+	for i := 1; i < len(words); i++ {
+		n, _ := strconv.ParseUint(words[i], 10, 64)
+		f, v := m.File(chat.FileID(n)), m.Conversation(chat.ConversationID(n))
+		switch label := strings.ToLower(words[i-1]); {
+		case f != nil && slices.Contains([]string{"file", "files", "id"}, label):
+			s.Files = append(s.Files, f)
+		case v != nil && (label == "conversation" || label == "id" || strings.Contains(text, " ("+words[i]+")")):
+			s.Conversations = append(s.Conversations, v)
+		case label == "entry" && n > 0 && (i < 2 || !slices.Contains([]string{"at", "to", "of"}, words[i-2])): // those are positions
+			entries = append(entries, n)
+		case label == "token":
+			s.Tokens = append(s.Tokens, slices.DeleteFunc(slices.Clone(m.Tokens()), func(h chat.InviteHash) bool { return !strings.HasPrefix(h.ID(), words[i]) })...)
+		}
+	}
+	for _, known := range w.Checks.Ledger.All {
+		d := m.EverDevice(chat.DeviceID(known.ID))
+		if d != nil && strings.Contains(strings.ToLower(checker+text), "notif") && (slices.Contains(words, describe.Device(known.ID)) || slices.Contains(words, d.Label())) {
+			s.Subscribers = append(s.Subscribers, d)
+		}
+	}
+	for _, v := range m.Conversations() {
+		if slices.Contains(words, v.Name) {
+			s.Conversations = append(s.Conversations, v)
+		}
+	}
+	for i, quoted := range strings.Split(text, `"`) {
+		if body, err := strconv.Unquote(`"` + quoted + `"`); i%2 == 1 && err == nil {
+			m.AddText(&s, body)
+		}
+	}
+	for _, n := range entries {
+		m.AddEntry(&s, n)
+	}
+	return s
 }
 
 // subjectsOf lists what a text is about, but for accounts, which are in nearly every entry: rooms, texts and invites.

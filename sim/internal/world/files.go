@@ -138,7 +138,7 @@ func (s *Server) fileJobs(out *replica.Output) {
 		if j.Kind != replica.CheckFile && s.w.tape.Tape != nil {
 			s.w.say(tape.Node(s.ID), "file job %d: %s", j.ID, describe.FileJob(&j))
 		}
-		s.onDisk(job.r, "file-job", job.begin)
+		s.onDisk(job.r, "file-job", func() { job.atStage("beginning", job.begin) })
 	}
 }
 
@@ -165,7 +165,7 @@ func (j *fileJob) end(failure replica.FileFailure, why string) {
 }
 
 func (j *fileJob) answer(done replica.FileDone) {
-	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() { j.s.take(done) })
+	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() { j.atStage("end", func() { j.s.take(done) }) })
 }
 
 func (j *fileJob) begin() {

@@ -48,7 +48,7 @@ type transfer struct {
 // askAboutFiles gives the server a call on a connection of its own.
 func (s *Server) askAboutFiles(call replica.Call, then func(*replica.Reply)) replica.Conn {
 	s.w.calls++
-	call.Conn, call.ID, call.Date = replica.Conn(filesConn+s.w.calls), s.w.calls, s.date()
+	call.Conn, call.ID, call.Date = replica.Conn(filesConn+s.w.calls), s.w.Identifier(s.w.calls), s.date()
 	if s.transfers.waiting == nil {
 		s.transfers.waiting = map[replica.Conn]func(*replica.Reply){}
 	}
@@ -72,7 +72,7 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 	for _, u := range list {
 		c.World.files.uploaded[disk.SumOf(u.Bytes)] = u.Bytes
 		t := c.newTransfer(r)
-		q := replica.Upload{Key: r.Next(), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes), Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
+		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes), Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
 		t.persists, t.begin = true, func() { t.upload(q, u.Bytes) }
 		t.end = func(f *chat.File) {
 			if f != nil {

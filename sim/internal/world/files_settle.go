@@ -144,15 +144,15 @@ func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, 
 	}
 }
 
-// misplaced says what is not where it belongs, or nothing.
-func (w *World) misplaced() string {
+// misplacedFile names a file up to an id that is not where it belongs, or nothing.
+func (w *World) misplacedFile(upTo uint64) string {
 	m, working, b := w.model(), w.working(), w.model().Bucket(chatmodel.Now)
 	usesBucket := b.URL != "" && b.Epoch == w.epoch
 	for _, f := range m.Files() {
 		key := f.Key()
 		has := func(s *Server) bool { return s.Files.Durable.HasGood(key) }
 		switch state := f.State(chatmodel.Now); {
-		case state == 0, m.InBucket(f, chatmodel.Now, w.epoch):
+		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch):
 		case state == chat.FileReserved:
 			return fmt.Sprintf("a file is neither stored nor removed\nit is file %d", key.ID)
 		case state == chat.FileLost:
@@ -172,12 +172,20 @@ func (w *World) misplaced() string {
 			}
 		}
 	}
-	for _, s := range working {
+	return ""
+}
+
+// misplaced says what is not where it belongs or is left over, or nothing.
+func (w *World) misplaced() string {
+	if text := w.misplacedFile(chatmodel.Now); text != "" {
+		return text
+	}
+	for _, s := range w.working() {
 		if text := w.leftOver(s.Files.Seen, true); text != "" && w.mayDelete(s) {
 			return fmt.Sprintf("n%d keeps %s", s.ID, text)
 		}
 	}
-	if lead := w.leader(); usesBucket && (lead == nil || w.mayDelete(lead)) {
+	if lead, b := w.leader(), w.model().Bucket(chatmodel.Now); b.URL != "" && b.Epoch == w.epoch && (lead == nil || w.mayDelete(lead)) {
 		if text := w.leftOver(w.files.at(b.Place()).Seen, false); text != "" {
 			return "the bucket keeps " + text
 		}

@@ -3,6 +3,7 @@ package world
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -67,6 +68,9 @@ type importedChannel struct {
 func (w *World) Imports() (n int, running bool) {
 	return len(w.importers), slices.ContainsFunc(w.importers, func(im *importer) bool { return im.running })
 }
+
+// LastWorkspace returns what the newest importer was given.
+func (w *World) LastWorkspace() *chatmodel.Workspace { return w.importers[len(w.importers)-1].ws }
 
 // Import starts an importer.
 func (w *World) Import(ws *chatmodel.Workspace) {
@@ -219,7 +223,7 @@ func (im *importer) translate(places ...chat.UID) (uids []chat.UID) {
 // importPerson ties a person to the living account of that name, if there is one.
 func (im *importer) importPerson(place int) {
 	cmd := im.ws.People[place-1]
-	if i := slices.IndexFunc(im.site.Living, func(a chat.Account) bool { return a.Name == cmd.Name }); i >= 0 && cmd.Role.Lives() {
+	if i := slices.IndexFunc(im.site.Living, func(a chat.Account) bool { return strings.EqualFold(a.Name, cmd.Name) }); i >= 0 && cmd.Role.Lives() {
 		cmd.Existing = im.site.Living[i].UID
 	}
 	im.operate(cmd, func(r chat.Result) { im.uids[place] = r.UID }, nil)

@@ -18,6 +18,8 @@ import (
 // longestRetryPause is the most that a leader waits for a service that has failed. It never waits longer than the failures have lasted.
 const longestRetryPause = 5 * time.Minute
 
+const notHanded = "a message is due and unread, and not handed to its push service"
+
 // awaitNotifications demands that within a time nothing is owed any more to any service but one.
 func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	w.Checks.Looked("notifications")
@@ -28,10 +30,10 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 		return w.Date()
 	}
 	began := date() // a silence that ends meanwhile leaves less than the limit
-	owed := func() string { return w.Checks.NotificationOwed(except, began, date()) }
+	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, date()) }
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() && owed() != ""; w.run(w.now + 100*time.Millisecond) {
 		if w.now > end {
-			w.fail("notifications", "a message is due and unread, and not handed to its push service\n%s\nthat is %v after %s", owed(), limit, since)
+			w.fail("notifications", notHanded+"\n%s\nthat is %v after %s", owed(), limit, since)
 		}
 	}
 }

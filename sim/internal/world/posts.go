@@ -51,7 +51,7 @@ func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 
 // Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is another post.
 func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
-	if binary.BigEndian.PutUint64(q.Key[:], r.Next()); hasKey {
+	if binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next())); hasKey {
 		c.World.posts = append(c.World.posts, q)
 	}
 	c.post(r, q, hasKey)

@@ -65,7 +65,7 @@ func (w *World) Try() (r result.Result) {
 // statistics are those of the run so far.
 func (w *World) statistics() result.Stats {
 	s, c := w.stats, w.Checks.Counts
-	s.Virtual, s.Committed = w.now, uint64(len(w.Checks.Log))
+	s.Virtual, s.Committed = w.now, s.Committed+uint64(len(w.Checks.Log))
 	s.Checks, s.Elections, s.LatencyHeat, s.HungHeat = check.Evaluations(c.Looks), c.Elections, c.LatencyHeat, c.HungHeat
 	return s
 }

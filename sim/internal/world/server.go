@@ -11,6 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/crowd"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/timing"
@@ -26,6 +27,8 @@ type Server struct {
 	was     raft.Status   // before the last step
 	contact keptContact
 	exports exportPause
+
+	installed []installation // in all its lives
 
 	frozen    time.Duration   // since when the clock stands still; 0: it does not
 	inbox     []replica.Input // what arrived during a pause
@@ -190,8 +193,17 @@ func (s *Server) crash() {
 	}
 }
 
-// take steps the machine and does what it asks for.
+// take gives the machine an input, unless that is held back as the stage of a job.
 func (s *Server) take(in replica.Input) {
+	if jobs := s.w.jobs; jobs != nil {
+		jobs.take(s, in)
+	} else {
+		s.step(in)
+	}
+}
+
+// step steps the machine and does what it asks for.
+func (s *Server) step(in replica.Input) {
 	if s.Paused {
 		s.inbox = append(s.inbox, in)
 		return
@@ -212,6 +224,7 @@ func (s *Server) take(in replica.Input) {
 	s.Status = s.Machine.Status()
 	w.trace.step(s)
 	w.tape.stepped(s, in, step.Was, applied)
+	s.noteInstalls(applied)
 	w.Checks.Output(step)
 	if s.Out.Fatal != "" {
 		s.stopFor(s.Out.Fatal)
@@ -358,7 +371,7 @@ func (s *Server) perform() {
 		s.save(out.Save)
 	}
 	for _, f := range out.Fetches {
-		s.later(s.readDelay(), "fetch", func() { s.fetch(f) })
+		s.later(s.readDelay(), "fetch", func() { s.atStage(crowd.Reads, "a read of the store", func() { s.fetch(f) }) })
 	}
 	s.snapshots(out)
 	s.searches(out)

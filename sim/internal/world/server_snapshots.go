@@ -1,8 +1,12 @@
 package world
 
 import (
+	"time"
+
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/crowd"
 	"parley/sim/internal/disk"
 )
 
@@ -11,7 +15,7 @@ import (
 // snapshots does what a step asks of the stage.
 func (s *Server) snapshots(out *replica.Output) {
 	for _, id := range out.Exports {
-		s.later(s.readDelay(), "export", func() { s.export(id) })
+		s.later(s.readDelay(), "export", func() { s.atStage(crowd.Snapshots, "an export", func() { s.export(id) }) })
 	}
 	for _, l := range out.Loads {
 		s.later(s.readDelay(), "load", func() { s.load(l) })
@@ -79,4 +83,19 @@ func (s *Server) stage(st *replica.Stage) {
 		in, stop := replica.StageAnswer(st, next, err)
 		s.answered(in, stop, s.readDelay(), "staged")
 	})
+}
+
+// installation is a snapshot that a server has installed.
+type installation struct {
+	had, index raft.Index // what it had applied before, and after
+	at         time.Duration
+}
+
+// noteInstalls looks at a step before which the server had applied so many entries.
+func (s *Server) noteInstalls(had raft.Index) {
+	for i := range s.Out.Notes {
+		if n := &s.Out.Notes[i]; n.Kind == replica.SnapshotInstalled {
+			s.installed = append(s.installed, installation{had, n.Index, s.w.now})
+		}
+	}
 }

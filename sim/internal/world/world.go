@@ -8,11 +8,11 @@
 //	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
 //	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
 //	imports.go, posts.go          an importer that is killed and begins again, and the senders of webhooks and bots
-//	clocks.go, dice.go            time and random values
+//	clocks.go, dice.go            time and random values; identifiers.go has the pool that callers share
 //	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
 //	operators*.go                 changes of members; versions.go has rolling upgrades
 //	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
-//	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd
+//	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd, jobs
 //	history.go                    what the judge reads
 //	trace.go, tape.go, marks.go   what is recorded of a run: its hash, its steps, and the situations that it has met
 //	explanation.go, diagnosis.go  what a failure says beside its rule
@@ -76,6 +76,8 @@ type World struct {
 	healed   bool
 	hasRooms bool          // the plan has
 	crowd    *crowdCluster // while one is at work
+	jobs     *JobCluster   // while that interferes with jobs
+	pool     uint64        // how many identifiers callers share; 0: theirs are unique
 	astray   []row.Row     // that some replica wrote, and the log did not ask for
 	living   *living       // the second phase, while it lasts
 	exiles   exiles
@@ -160,14 +162,9 @@ func (w *World) tried() {
 
 // birth makes everybody and lets them begin.
 func (w *World) birth() {
-	genesis := replica.Genesis(w.Plan.Settings())
 	for n := 1; n <= w.Plan.Machines(); n++ {
 		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)), Older: slices.Contains(w.Plan.Older, n)}}
-		if n <= w.Plan.Voters {
-			s.Disk, s.Self, s.view = disk.New(w.chain, genesis), machineNumber(n), w.Checks.Members()
-		} else {
-			s.Disk, s.Halted = disk.New(w.chain, nil), notJoined
-		}
+		s.equip()
 		w.Servers, w.views = append(w.Servers, s), append(w.views, &s.Server)
 	}
 	for n := range w.Plan.Clients {
@@ -188,6 +185,15 @@ func (w *World) birth() {
 			c.up = true
 			c.next()
 		})
+	}
+}
+
+// equip gives a machine the disk of a founder or a spare.
+func (s *Server) equip() {
+	if w := s.w; int(s.ID) <= w.Plan.Voters {
+		s.Disk, s.Self, s.view = disk.New(w.chain, replica.Genesis(w.Plan.Settings())), machineNumber(int(s.ID)), w.Checks.Members()
+	} else {
+		s.Disk, s.Halted = disk.New(w.chain, nil), notJoined
 	}
 }
 
@@ -231,6 +237,7 @@ func (w *World) fail(checker, format string, args ...any) {
 		if checker != "liveness" {
 			w.failure.Entries = w.entriesBehind(text)
 		}
+		w.failure.Past = w.pastOf(checker, text)
 		for _, s := range w.Servers {
 			if s.Up || s.member() {
 				w.failure.State = append(w.failure.State, s.line())

@@ -1,0 +1,437 @@
+package crowd
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+const upgradeJob = "an upgrade"
+
+// jobs lists all kinds. Plans name them by their places, so a new one comes last.
+func jobs() []job {
+	type c = *team
+	var (
+		erasing   = []move{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.revise, c.revise, c.react, c.reactToAll, c.reactToAll, c.write, c.read, c.reshapeRoom}
+		keeping   = []move{c.setRetention, c.setRetention, c.setRetention, set("take-back")}
+		sharing   = []move{c.upload, c.share, c.share, c.unshare, c.unshare, c.download, c.download, c.eraseAccount, c.deleteRoom, c.lockOut, c.reshapeRoom}
+		storing   = []move{c.setBucket, c.setBucket, c.setBucket, set("max-file", "file-quota", "file-quota-cluster")}
+		notifying = []move{set("push"), set("push-delay"), set("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
+		writing   = []move{set("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
+		anything  = slices.Concat(keeping, storing, notifying, writing)
+	)
+	return []job{
+		{name: upgradeJob, work: Reads | Purges, prepare: c.fillRooms, start: c.upgrade, settings: keeping, others: erasing},
+		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount, settings: keeping, others: erasing},
+		{name: "the deletion of a room", work: Reads, prepare: c.fillRooms, start: c.deleteRoom, settings: keeping, others: erasing},
+		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention, settings: keeping, others: erasing},
+		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settings: keeping, others: erasing, pause: 400 * time.Millisecond},
+		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, settings: storing, others: sharing},
+		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, settings: storing, others: sharing},
+		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settings: storing, others: sharing, pause: time.Second},
+		{name: "a download", work: Copies, prepare: c.storeFiles, start: c.download, settings: storing, others: sharing},
+		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settings: notifying, pause: 1500 * time.Millisecond,
+			others: []move{c.subscribe, c.subscribe, c.subscribe, c.dismiss, c.dismiss, c.dismiss, c.deleteRoom, c.lockOut, c.reshapeRoom}},
+		{name: "an import", work: Forwards | Copies, start: c.importWorkspace, others: []move{c.meetImport, c.eraseAccount, c.eraseAccount, c.lockOut},
+			settings: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
+		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settings: writing,
+			others: []move{c.changeToken, c.changeToken, c.addPrograms, c.reshapeRoom, c.deleteRoom, c.lockOut}},
+		{name: "a login", work: Passwords, start: c.signIn, others: []move{c.lockOut, c.lockOut, c.issueCode},
+			prepare: c.issueCode, settings: []move{set("registration", "login-policy", "max-devices", "lease")}},
+		{name: "a read", work: Reads, prepare: c.writeAll, start: c.read, others: append([]move{c.lockOut, c.reshapeRoom}, erasing...),
+			settings: []move{set("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
+		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settings: anything, others: slices.Concat(erasing, sharing),
+			pause: time.Second},
+		{name: "the replacement of a server", work: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer, settings: storing, others: sharing},
+		{name: "an order of a certificate", work: Forwards, start: c.certify, settings: []move{c.setDomain}, others: []move{c.certify}},
+	}
+}
+
+// settingValues has a row for each setting that governs a job: its name, its usual value, and others.
+var settingValues = [][]string{
+	{"registration", "open", "invite", "closed"}, {"login-policy", "multi", "exclusive"}, {"max-devices", "16", "1", "2"}, {"lease", "30", "20"},
+	{"max-body", "16384", "8", "100"}, {"send-rate", "0", "1000"}, {"daily-bytes", "67108864", "200"}, {"max-queue", "10000", "4"},
+	{"page-messages", "500", "2"}, {"max-reactions", "50", "1"}, {"take-back", "day", "always"},
+	{"max-members", "1000", "2"}, {"cluster-rooms", "100000", "2"},
+	{"max-file", "100MiB", "7B"}, {"file-quota", "off", "20B"}, {"file-quota-cluster", "off", "40B"},
+	{"push", "on", "off"}, {"push-delay", "1s", "2s", "3s"}, {"push-hosts", "push.example.org,*.example.net", "none", "*.example.org"},
+}
+
+// set gives one of some settings another value than it has.
+func set(names ...string) move {
+	return func(c *team, _ target) {
+		name := pick(c.crowd, names...)
+		row := settingValues[slices.IndexFunc(settingValues, func(row []string) bool { return row[0] == name })]
+		others := slices.DeleteFunc(slices.Clone(row[1:]), func(value string) bool { return value == c.model.Setting(name) })
+		c.asOperator(chat.Set{Name: name, Value: pick(c.crowd, others...)})
+	}
+}
+
+func (c *team) resetSettings() {
+	for _, row := range settingValues {
+		if c.model.Setting(row[0]) != row[1] {
+			c.operate(chat.Set{Name: row[0], Value: row[1]})
+		}
+	}
+}
+
+func (c *team) asOperator(cmd chat.Command) { c.order(Order{Query: replica.Operate{Command: cmd}}) }
+
+func (t target) in() chat.Where { return chat.Where{ID: t.room.ID} }
+
+// hash is that of a token, an invite or a reset link. They share one pool.
+func (c *team) hash() chat.InviteHash { return chatmodel.HashOf(c.cluster.Identifier()) }
+
+// ---- Messages and their erasure.
+
+func (c *team) write(t target) {
+	if a := c.account(t.person); a != nil && t.room.Member(a, chatmodel.Now) == nil {
+		c.do(c.names[0], chat.ChangeRoom{Op: chat.InviteMember, Room: t.in(), User: t.person})
+	}
+	c.do(t.person, chat.Send{To: t.room.Name, Body: c.longText()})
+}
+
+// longText is one that the checker "erasure" searches for, and that no later text contains.
+func (c *team) longText() string { return "text " + c.text() + ";" }
+
+// writeAll has everybody write in both rooms and to somebody, and then change a message.
+func (c *team) writeAll(t target) {
+	for _, name := range c.names {
+		c.write(target{name, c.rooms[0]})
+		c.write(target{name, c.rooms[1]})
+		c.do(name, chat.Send{To: c.somebody(), Body: c.longText()})
+	}
+	c.commit()
+	for _, name := range c.names {
+		c.do(name, chat.React{In: t.in(), Seq: t.room.Last(), Emoji: c.emoji()})
+		pick(c.crowd, c.react, c.revise)(target{name, pick(c.crowd, c.rooms[:]...)})
+	}
+}
+
+// fillRooms makes a room longer than one step of a sweep, the first time in a job. A new leader begins with short steps.
+func (c *team) fillRooms(t target) {
+	const firstStep = 64
+	if c.filled != c.nth+1 {
+		c.filled = c.nth + 1
+		c.writeAll(t)
+		for i := range firstStep * pick(c.crowd, 1, 1, 1, 3) {
+			if c.write(target{c.somebody(), t.room}); i%firstStep == 0 {
+				c.commit()
+			}
+		}
+		c.commit()
+		c.cluster.ReplaceLeader()
+	}
+	c.writeAll(t)
+}
+
+// ageRooms leaves messages that are too old for a short retention, and behind them some that are not.
+func (c *team) ageRooms(t target) {
+	c.endRetentions()
+	c.fillRooms(t)
+	c.commit()
+	c.cluster.Leap(2 * time.Second)
+	c.write(t)
+}
+
+func (c *team) react(t target) {
+	seq := c.root(t.person, t.room)
+	c.do(t.person, pick[chat.Command](c.crowd, chat.React{In: t.in(), Seq: seq, Emoji: c.emoji()}, c.attachment(t.person, t.room, seq)))
+	c.do(c.somebody(), c.attachment(t.person, t.room, seq))
+}
+
+// reactToAll changes the last few activities of each room, so that one of them is in the hands of the job.
+func (c *team) reactToAll(target) {
+	for _, v := range c.rooms {
+		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool { return !msg.HasActivity() })
+		for _, msg := range active[max(0, len(active)-3):] {
+			c.do(c.names[0], chat.React{In: chat.Where{ID: v.ID}, Seq: msg.Seq, Emoji: c.emoji()})
+		}
+	}
+}
+
+func (c *team) revise(t target) {
+	seq := c.ownNumber(t.person, t.room)
+	edit := chat.Edit{In: t.in(), Seq: seq, Body: c.longText()}
+	c.do(t.person, pick[chat.Command](c.crowd, edit, edit, edit, chat.Unsend{In: t.in(), Seq: seq}))
+}
+
+// read is anything for which a server asks its store: a page, a search, a preview, a feed, or a command about an old message.
+func (c *team) read(t target) {
+	switch c.upTo(6) {
+	case 0:
+		c.attach(t.person)
+	case 1:
+		pick(c.crowd, c.react, c.revise)(t)
+	case 2:
+		c.ask(c.administrator(), c.erasureQuery(t.room), replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1})
+	default:
+		c.ask(t.person, pick[replica.Query](c.crowd, replica.History{Conversation: t.room.ID}, c.search(""), c.threadQuery(t.person, t.room, c.root(t.person, t.room))))
+	}
+}
+
+func (c *team) reshapeRoom(t target) {
+	c.do(c.names[0], pick[chat.Command](c.crowd, c.configuration(c.names[0], t.room), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.in()},
+		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.in(), User: t.person}, chat.RemoveMessage{In: t.in(), Seq: c.number(t.person, t.room)}))
+}
+
+// eraseAccount takes the last bearer of the name, who may be erased already.
+func (c *team) eraseAccount(t target) {
+	if c.device(t.person) != nil && c.oneIn(4) {
+		c.do(t.person, chat.DeleteAccount{Erase: true})
+		return
+	}
+	for _, a := range slices.Backward(c.model.Accounts()) {
+		if a.Name == t.person || a == c.account(t.person) {
+			c.asOperator(chat.EraseUser{Name: a.Name, UID: a.UID})
+			return
+		}
+	}
+}
+
+// deleteRoom may give the name of a deleted room to a new one.
+func (c *team) deleteRoom(t target) {
+	if c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name}); t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
+		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}}, chat.Send{To: t.room.Name, Body: c.longText()})
+	}
+}
+
+func (c *team) shortenRetention(t target) { c.retain(t, pick[int64](c.crowd, 1, 2)) }
+
+func (c *team) setRetention(t target) {
+	c.retain(t, pick(c.crowd, 0, 0, 1, 3, 3600, 3600, chat.KeepForever))
+}
+
+func (c *team) retain(t target, seconds int64) {
+	if c.oneIn(3) {
+		c.asOperator(chat.SetRetention{Cluster: true, Seconds: max(seconds, 0)})
+	} else {
+		c.asOperator(chat.SetRetention{Room: t.room.ID, Seconds: seconds})
+	}
+}
+
+func (c *team) endRetentions() {
+	c.operate(chat.SetRetention{Cluster: true})
+	for _, v := range c.model.Conversations() {
+		if c.model.Retention(v, chatmodel.Now) != 0 && !v.Deleted(chatmodel.Now) {
+			c.operate(chat.SetRetention{Room: v.ID})
+		}
+	}
+}
+
+// ---- Files.
+
+func (c *team) upload(t target) {
+	if d := c.device(t.person); d != nil {
+		c.cluster.Upload(d.ID)
+	}
+}
+
+func (c *team) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
+	return slices.DeleteFunc(slices.Clone(c.model.Files()), func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == 0 || f.Owner == nil || !fits(f) })
+}
+
+// someFile is often the newest one. It is nil if there is none.
+func (c *team) someFile() *chatmodel.File {
+	if list := c.files(func(*chatmodel.File) bool { return true }); len(list) > 0 {
+		return pick(c.crowd, list[len(list)-1], pick(c.crowd, list...))
+	}
+	return nil
+}
+
+// storeFiles sees to it that there are more files than a server copies at once.
+func (c *team) storeFiles(t target) {
+	const enough = 6
+	stored := func() int {
+		return len(c.files(func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == chat.FileStored }))
+	}
+	for range enough - stored() {
+		c.upload(c.someTarget())
+	}
+	c.cluster.Wait(func() bool { return stored() >= enough })
+	c.share(t)
+}
+
+// share has most files that wait be sent, or made a photo.
+func (c *team) share(t target) {
+	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
+		file := f.At(chatmodel.Now)
+		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name), Files: chat.FileIDsOf(file.ID)}
+		c.do(f.Owner.Name, pick[chat.Command](c.crowd, send, send, send, chat.SetPhoto{File: file.ID}))
+	}
+}
+
+func (c *team) unshare(target) {
+	switch f := c.someFile(); {
+	case f == nil:
+	case c.oneIn(6):
+		c.asOperator(chat.LoseFiles{Files: chat.FileIDsOf(f.Key().ID)})
+	case f.Message != nil:
+		c.do(f.Owner.Name, chat.Unsend{In: chat.Where{ID: f.Message.Conversation}, Seq: f.Message.Seq})
+	default:
+		c.do(f.Owner.Name, chat.DropFile{File: f.Key().ID}, chat.SetPhoto{})
+	}
+}
+
+func (c *team) download(t target) {
+	if d, f := c.device(t.person), c.someFile(); d != nil && f != nil {
+		c.cluster.Download(d.ID, f.Key().ID)
+	}
+}
+
+func (c *team) setBucket(target) {
+	others := slices.DeleteFunc([]string{"", "s3://a", "s3://b"}, func(url string) bool { return url == c.model.Bucket(chatmodel.Now).URL })
+	c.asOperator(chat.SetBucket{URL: pick(c.crowd, others...), Folder: fmt.Sprint("f", c.cluster.Identifier()), Epoch: 1})
+}
+
+// ---- Notifications.
+
+func (c *team) subscribeAll(t target) {
+	c.do(t.person, chat.AskPushKey{}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyText})
+	c.commit()
+	for _, name := range append(slices.Clone(c.names[1:]), t.person) {
+		c.do(name, c.cluster.Subscription(), chat.SetNotify{Parts: chat.NotifyQuiet, Settings: quietMorning("UTC")})
+	}
+}
+
+func (c *team) subscribe(t target) {
+	if c.oneIn(4) {
+		c.do(t.person, chat.Unsubscribe{})
+	}
+	for _, name := range pick(c.crowd, []string{t.person}, c.names) {
+		c.do(name, c.cluster.Subscription())
+	}
+}
+
+func (c *team) alert(t target) {
+	c.do(c.names[0], chat.Send{To: t.room.Name, Body: c.longText() + " @channel"})
+	if c.do(c.somebody(), chat.Send{To: t.person, Body: c.longText()}); c.oneIn(4) {
+		c.ask(t.person, replica.TryNotify{})
+	}
+}
+
+// dismiss changes or ends a message that waits for the person.
+func (c *team) dismiss(t target) {
+	a := c.account(t.person)
+	if a == nil || len(a.WaitingAlerts()) == 0 {
+		return
+	}
+	alert := pick(c.crowd, a.WaitingAlerts()...)
+	in, author := chat.Where{ID: alert.Conversation}, c.model.Account(alert.Author)
+	switch n := c.upTo(6); {
+	case n == 0 || author == nil:
+		c.do(t.person, chat.MarkRead{In: in, Seq: alert.Seq})
+	case n == 1:
+		pick(c.crowd, c.eraseAccount, c.deleteRoom)(target{author.Name, t.room})
+	case n == 2:
+		c.do(author.Name, chat.Unsend{In: in, Seq: alert.Seq})
+	default:
+		c.do(author.Name, chat.Edit{In: in, Seq: alert.Seq, Body: c.longText() + " @channel"})
+	}
+}
+
+// quietMorning has quiet hours that hold in Kathmandu alone: worlds begin at midnight in UTC.
+func quietMorning(zone string) chat.NotifySettings {
+	return chat.NotifySettings{Zone: zone, QuietFrom: 5 * 60, QuietTo: 8 * 60}
+}
+
+func (c *team) setNotify(t target) {
+	n := quietMorning(pick(c.crowd, "Asia/Kathmandu", "America/New_York"))
+	n.HideText, n.PausedUntil = c.oneIn(2), pick[int64](c.crowd, 0, 0, 1, chat.PausedForEver)
+	c.do(t.person, pick[chat.Command](c.crowd, chat.SetNotifyLevel{In: t.in(), Level: chat.NotifyLevel(c.upTo(4))},
+		chat.SetNotify{Parts: chat.NotifyText, Settings: n}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
+}
+
+// ---- Imports and programs.
+
+func (c *team) importWorkspace(target) { c.cluster.Import(c.oneIn(2)) }
+
+// meetImport deletes an unfinished conversation, gives it a retention, or takes its name.
+func (c *team) meetImport(t target) {
+	list := slices.DeleteFunc(slices.Clone(c.model.Conversations()), func(v *chatmodel.Conversation) bool { return !v.Importing(chatmodel.Now) })
+	if len(list) == 0 {
+		return
+	}
+	if t.room = pick(c.crowd, list...); c.oneIn(4) {
+		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}})
+	} else {
+		pick(c.crowd, c.deleteRoom, c.shortenRetention, c.read)(t)
+	}
+}
+
+func (c *team) bot() string { return pick(c.crowd, "bot", "robot") }
+
+func (c *team) addPrograms(t target) {
+	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.hash()}, chat.CreateBot{Name: c.bot(), Hash: c.hash()},
+		chat.SetBotToken{Name: c.bot(), Hash: c.hash()})
+}
+
+func (c *team) changeToken(target) {
+	if hooks := c.model.Hooks(chatmodel.Now); len(hooks) > 0 && c.oneIn(2) {
+		c.do(c.administrator(), chat.RevokeHook{ID: pick(c.crowd, hooks...).Account.UID})
+	} else {
+		c.asOperator(chat.SetBotToken{Name: c.bot(), Hash: pick(c.crowd, c.hash(), c.hash(), chat.InviteHash{})})
+	}
+}
+
+// post sends two, so that their keys meet on the way. A stored key is answered at once, so the pool moves on with the messages.
+func (c *team) post(t target) {
+	tokens := c.model.Tokens()
+	for range min(2, len(tokens)) {
+		c.cluster.Post(replica.Post{Hash: pick(c.crowd, tokens[max(0, len(tokens)-4):]...), Key: chat.PostKey{byte(c.cluster.Identifier()), byte(c.serial / 8)},
+			To: t.person, Body: pick(c.crowd, c.longText(), c.longText(), c.longText(), "")})
+	}
+}
+
+// ---- Accounts and servers.
+
+func (c *team) issueCode(t target) {
+	invite := c.newInvite()
+	invite.Hash = c.hash()
+	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.hash(), LifeNs: int64(time.Minute)}, chat.RevokeInvite{Hash: c.hash()})
+}
+
+// signIn is any command that needs a password. The id and the token of a new device come from the pool.
+func (c *team) signIn(t target) {
+	id, token := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.nth)}, chat.Token(c.hash())
+	if c.oneIn(4) {
+		c.do(t.person, pick[chat.Command](c.crowd, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
+		return
+	}
+	label := c.label()
+	c.order(Order{Device: id, Token: token, Invite: pick(c.crowd, c.hash(), c.someInvite()), Command: pick[chat.Command](c.crowd,
+		chat.Login{Name: t.person, Token: token, Label: label, Takeover: true}, chat.UseReset{Name: t.person, Token: token, Label: label},
+		chat.Signup{Name: pick(c.crowd, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
+}
+
+// lockOut ends the person's devices, password or account. A newcomer may then get the name.
+func (c *team) lockOut(t target) {
+	a := c.account(t.person)
+	if a == nil || c.device(t.person) == nil {
+		c.enterAll()
+		return
+	}
+	c.asOperator(pick[chat.Command](c.crowd, chat.Suspend{Name: a.Name}, chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(c.next())},
+		chat.EndDevices{Name: a.Name, All: true}, chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", c.next())}, chat.SetRole{Name: a.Name, Guest: true}))
+}
+
+func (c *team) upgrade(target) { c.order(Order{Query: replica.Require{Level: chat.NewestLevel}}) }
+
+func (c *team) leaveBehind(t target) {
+	c.cluster.LeaveBehind(func() {
+		c.writeAll(t)
+		c.fillLog(t)
+	})
+}
+
+func (c *team) replaceServer(target) { c.cluster.ReplaceServer() }
+
+func (c *team) certify(target) { c.cluster.OrderCertificate() }
+
+func (c *team) setDomain(target) {
+	c.asOperator(chat.SetDomain{Name: pick(c.crowd, "a.test", "a.test", "b.test"), Directory: pick(c.crowd, "", "one", "two"), AccountKey: "key"})
+}

@@ -1,0 +1,87 @@
+package workload
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// jobsFeature ends worlds with commands and changes of settings in the middle of jobs: see crowd/jobs.go. It replaces the cluster, so no
+// epilogue may follow it.
+func jobsFeature() world.Feature {
+	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
+	return world.Feature{
+		Name:     "jobs",
+		Mix:      addJobs,
+		Marks:    world.JobMarks(),
+		Faults:   []world.FaultType{{Spec: spec, Strike: func(*world.World, plan.Fault) {}}},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return len(w.JobsDue()) > 0 }, Run: runJobs},
+	}
+}
+
+// addJobs gives some jobs to most of the larger plans with three machines, and one to few of the lite ones. The first kind needs a new
+// cluster, so it comes first.
+func addJobs(p *plan.Plan, r *plan.Roll) {
+	chance, n := uint32(600_000), 4
+	if p.Profile == plan.Lite {
+		chance, n = 100_000, 1
+	}
+	if p.Machines() < 3 || !r.Ppm(chance) {
+		return
+	}
+	var kinds []int
+	for len(kinds) < n {
+		if kind := r.UpTo(crowd.Jobs()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
+			kinds = append(kinds, kind)
+			p.Faults = append(p.Faults, plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: world.MeetJob, Arg: uint64(kind)})
+		}
+	}
+}
+
+func runJobs(w *world.World) {
+	var kinds []int
+	for _, f := range w.JobsDue() {
+		kinds = append(kinds, int(f.Arg%uint64(crowd.Jobs())))
+	}
+	w.RunJobs(func(c *world.JobCluster) { crowd.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
+}
+
+// jobCluster draws for the crowd what the other workloads draw for clients.
+type jobCluster struct {
+	*world.JobCluster
+	w *world.World
+}
+
+func (c jobCluster) Identifier() uint64 { return c.w.Identifier(c.Roll().Next()) }
+
+func (c jobCluster) Subscription() chat.Subscribe { return pooledSubscription(c.w, c.Roll()) }
+
+func (c jobCluster) Upload(by chat.DeviceID) {
+	caller := c.Caller(by)
+	caller.Upload(c.Roll(), []world.Upload{drawUpload(caller, c.Roll(), plan.Op{}, 0)}, func([]chat.File) {})
+}
+
+// Import may have two importers at work, also on one export.
+func (c jobCluster) Import(sameAgain bool) {
+	const most = 6
+	switch n, running := c.w.Imports(); {
+	case n == most || running && n%2 == 0:
+	case n > 0 && sameAgain:
+		c.w.Import(c.w.LastWorkspace())
+	default:
+		c.w.Import(drawWorkspace(c.w, c.Roll(), n))
+	}
+}
+
+// OrderCertificate has each server take its next step.
+func (c jobCluster) OrderCertificate() {
+	for _, s := range c.w.Servers {
+		if s.Up && s.Status.Level >= chat.Teams {
+			s.Operate(c.Roll(), nextOfOrder(c.w, s, c.Roll(), 300*time.Millisecond))
+		}
+	}
+}

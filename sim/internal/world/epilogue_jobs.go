@@ -1,0 +1,247 @@
+package world
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The last epilogue: a crowd interferes with the jobs of a cluster (crowd/jobs.go). The cluster is a new and small one, so it has all
+// features whatever the plan has, and costs little. epilogue_stages.go holds the stages back.
+
+// MeetJob has a job of the kind Arg follow the world.
+const MeetJob plan.FaultKind = "meet-job"
+
+const (
+	stageHeld         plan.Mark = "commands meet a stage of a job"
+	stageFailed       plan.Mark = "stage fails after commands have met it"
+	snapshotInStage   plan.Mark = "snapshot installed in the middle of a stage"
+	finishedUnderLoad plan.Mark = "job ends under load"
+	catchUpCounted    plan.Mark = "server catches up under load with one snapshot"
+)
+
+// JobMarks returns the marks of this epilogue.
+func JobMarks() []plan.Mark {
+	return []plan.Mark{stageHeld, stageFailed, snapshotInStage, finishedUnderLoad, catchUpCounted}
+}
+
+// JobCluster is the world's part of a crowd.JobCluster. Package workload adds what callers choose.
+type JobCluster struct {
+	*crowdCluster
+	stages
+	left []plan.Fault // the jobs that have not begun
+
+	behind    *Server // that catches up; nil: none does
+	installed int     // snapshots that it had installed before
+}
+
+// JobsDue lists the jobs that are to follow the world.
+func (w *World) JobsDue() []plan.Fault {
+	list := slices.DeleteFunc(slices.Clone(w.pinned), func(f plan.Fault) bool { return f.Kind != MeetJob })
+	slices.SortFunc(list, func(a, b plan.Fault) int { return cmp.Compare(a.ID, b.ID) })
+	return list
+}
+
+// RunJobs founds a new cluster, lets a function work on it, and demands that nothing is left over.
+func (w *World) RunJobs(work func(*JobCluster)) {
+	before := w.Plan
+	defer func() { w.Plan, w.crowd, w.jobs = before, nil, nil }()
+	w.shutDown()
+	w.announce(tape.Founded)
+	w.crowd = &crowdCluster{w: w, r: w.Roll("jobs", 0)}
+	w.jobs = &JobCluster{crowdCluster: w.crowd, left: w.JobsDue()}
+	w.found(planOfJobs(&before, w.crowd.r))
+	work(w.jobs)
+	w.settleErasure()
+	if w.settleFiles(); w.calm() {
+		w.Checks.Settled()
+	}
+}
+
+// planOfJobs mostly has a log that is cut at once, and snapshots of many pieces. Its operations and faults only turn their features on.
+func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
+	p := plan.Plan{Seed: old.Seed, Voters: min(3, old.Machines()), Clients: 4, Multi: true, Password: true,
+		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}}, Faults: []plan.Fault{{Kind: plan.ReplaceServer}}}
+	p.Spares, p.Network.Streams = min(1, old.Machines()-p.Voters), true
+	p.Knobs.KeepEntries, p.Knobs.SnapshotChunk, p.Knobs.PurgeAfter = []int{1, 1, 1, 64}[r.UpTo(4)], 3000, plan.Span(300*time.Millisecond)
+	p.Knobs.Effects, p.Knobs.CutWithRows = plan.Span(time.Duration(1+19*r.UpTo(2))*time.Millisecond), old.Knobs.CutWithRows
+	return p
+}
+
+// found starts the servers of another plan on empty disks.
+func (w *World) found(p plan.Plan) {
+	w.stats.Committed += uint64(len(w.Checks.Log))
+	w.Plan, w.Servers, w.operators = p, w.Servers[:p.Machines()], operators{active: true, timed: true}
+	w.epoch, w.mixed, w.wentBack, w.astray, w.digests, w.pool = 1, false, false, nil, digests{}, 2
+	w.push, w.importers, w.posts, w.watcher = pushServices{}, nil, nil, coverage.NewWatcher(w.Mark)
+	w.install(w.features)
+	w.Checks.Founded()
+	w.push.forgotten = []string{w.Subscription(PushHosts()[0], "s1").Endpoint} // one of the pool
+	for i := range w.own {
+		w.own[i].Watch = w.own[i].Begin()
+	}
+	for _, s := range w.Servers {
+		*s = Server{w: w, Server: view.Server{ID: s.ID, Name: s.Name, Life: s.Life}}
+		s.equip()
+		w.After(0, "birth", uint64(s.ID), s.start)
+	}
+}
+
+// Begin gives each job random values of its own, so that shrinking can leave out the others.
+func (c *JobCluster) Begin(name string) func(int) int {
+	c.w.announce("commands meet %s", name)
+	c.r, c.left, c.times = c.w.Roll("job", c.left[0].ID), c.left[1:], map[string]int{}
+	return c.r.UpTo
+}
+
+// Roll returns the random values of the present job.
+func (c *JobCluster) Roll() *plan.Roll { return c.r }
+
+// Caller returns a client without a script that calls as a device, which may be zero.
+func (c *JobCluster) Caller(id chat.DeviceID) *Client {
+	return &Client{World: c.w, Number: firstImporter - 1, Name: "caller", up: true, user: user{finished: true}, dev: identity{id: [16]byte(id), token: c.token(id)}}
+}
+
+// Propose waits until the leader has appended an entry, or has answered.
+func (c *JobCluster) Propose(orders []crowd.Order, server int, queries []crowd.Order) {
+	if lead := c.leader(); lead != nil {
+		last, calls := lead.Status.Raft.Last.Index, c.w.calls
+		c.give(c.running(server), queries)
+		c.give(lead, orders)
+		c.w.runUntil(timing.Heartbeat, func() bool { return lead.Status.Raft.Last.Index > last || !c.owes(lead, calls) })
+	}
+}
+
+// Commit also waits until the server of a stage has applied the commands. It soon gives up, because they may wait for that stage.
+func (c *JobCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
+	w, calls := c.w, c.w.calls
+	c.Propose(orders, server, queries)
+	w.runUntil(2*timing.Heartbeat, func() bool {
+		return !slices.ContainsFunc(w.Servers, func(s *Server) bool { return c.owes(s, calls) }) &&
+			(c.held == nil || int(c.held.server.Status.Applied) == len(w.Checks.Log))
+	})
+}
+
+// owes says that a server has not answered all calls of the crowd behind an id.
+func (c *JobCluster) owes(s *Server, after uint64) bool {
+	return slices.ContainsFunc(c.w.Checks.Calls[s.ID], func(open *check.OpenCall) bool { return open.Conn == crowdConn && open.ID > after })
+}
+
+// Download often finds that a server has lost its copy, so that it has to wait for another.
+func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
+	key := c.w.model().File(id).Key()
+	if s := c.running(c.r.UpTo(12)); c.w.those(func(o *Server) bool { return o.Up && o.Files.Seen.HasGood(key) }).Size() > 1 {
+		s.ruin(key, c.r.UpTo(2) == 0)
+		s.complain(key)
+	}
+	for range 2 {
+		c.Caller(by).Download(c.r, id)
+	}
+}
+
+// Post sends a post with the key that it has.
+func (c *JobCluster) Post(q replica.Post) { c.Caller(chat.DeviceID{}).post(c.r, q, true) }
+
+// ReplaceLeader restarts the leader.
+func (c *JobCluster) ReplaceLeader() {
+	if lead := c.leader(); lead != nil {
+		c.w.kill(lead, time.Millisecond)
+	}
+}
+
+// ReplaceServer does nothing once the spare is taken, or while snapshots are counted.
+func (c *JobCluster) ReplaceServer() {
+	if w := c.w; w.operators.spares < w.Plan.Spares && c.behind == nil && c.watched&crowd.Snapshots != 0 {
+		w.replaceServer(plan.Fault{On: c.running(c.r.UpTo(12)).Name})
+	}
+}
+
+// LeaveBehind begins to count the snapshots of a follower.
+func (c *JobCluster) LeaveBehind(meanwhile func()) {
+	w := c.w
+	if !w.calm() || !w.canFailOver() {
+		return
+	}
+	c.countSnapshots()
+	s := slices.DeleteFunc(w.standing(), func(s *Server) bool { return s == w.leader() })[c.r.UpTo(2)]
+	s.crash()
+	meanwhile()
+	w.run(w.now + timing.Heartbeat)
+	c.behind, c.installed = s, len(s.installed)
+	s.start()
+}
+
+// countSnapshots demands that one is enough. The leader keeps the log behind a snapshot up to a number of bytes that no world reaches.
+func (c *JobCluster) countSnapshots() {
+	if s := c.behind; s != nil {
+		c.w.Checks.Looked("liveness")
+		list := s.installed[c.installed:]
+		if c.w.MarkIf(len(list) == 1, catchUpCounted, s.Name); len(list) > 1 {
+			c.w.fail("liveness", "a catch-up under load needs more than one snapshot: n%d has installed %d\n"+
+				"the first ends at %d, and the second at %d. Nothing has failed in between", s.ID, len(list), list[0].index, list[1].index)
+		}
+	}
+}
+
+// A job may take jobRounds rounds of load. That outlasts the longest pause after a failure, which is 13 s for a file.
+const (
+	jobRound  = 200 * time.Millisecond
+	jobRounds = 150
+)
+
+// Finish demands only what the entries up to now have begun, so it can end while the load goes on.
+func (c *JobCluster) Finish(load func()) {
+	w, goal, how := c.w, uint64(len(c.w.Checks.Log)), "without load"
+	giveUp := w.repeating(w.giveUpFiles)
+	for round := 0; w.failure == nil; round++ {
+		c.countSnapshots()
+		checker, text := w.unfinishedJob(goal)
+		if text == "" {
+			w.MarkIf(load != nil && round > 0, finishedUnderLoad, "n1")
+			break
+		}
+		if giveUp(); load != nil {
+			how = "under load"
+			load()
+		}
+		if w.run(w.now + jobRound); round == jobRounds {
+			w.fail(checker, "%s\nthat is after %v %s", text, jobRounds*jobRound, how)
+			break
+		}
+	}
+	c.behind = nil
+}
+
+// unfinishedJob says what the entries up to a position have left to do, or nothing, and under which name that fails.
+func (w *World) unfinishedJob(goal uint64) (checker, text string) {
+	for _, s := range w.standing() {
+		if s.Status.Applied < raft.Index(goal) {
+			return "liveness", fmt.Sprintf("a server does not catch up: n%d has applied %d of %d entries", s.ID, s.Status.Applied, goal)
+		}
+	}
+	if _, running := w.Imports(); running {
+		return "imports", "an import does not end"
+	}
+	if text = w.unfinishedChange(); text != "" {
+		return "liveness", "a change of members does not end: " + text
+	}
+	if text = w.Checks.NotificationOwed(goal, "", w.Date()); text != "" {
+		return "notifications", notHanded + "\n" + text
+	}
+	if text = w.Checks.Unerased(goal); text != "" {
+		return "erasure", text
+	}
+	return "files", w.misplacedFile(goal)
+}
