@@ -40,7 +40,7 @@ const (
 	simStd = coreStd + ` bufio embed encoding/json io`
 
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
-	judge     = `linearizability linearizability/transcribe`
+	judge     = `linearizability linearizability/transcribe internal/crosscheck`
 	examples  = `core/chat/texttest`
 	anyTest   = `internal/tier internal/proctest` // what every test may import
 	rapid     = `pgregory.net/rapid`
@@ -99,6 +99,7 @@ var rooms = []room{
 	{name: "sim/weboutbox", tests: "core/session " + goja},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
+	{name: "internal/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
@@ -186,7 +187,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
 	{name: "cmd/parley/internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
-	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "cmd/internal/overview core/chat core/replica realnet/emoji linearizability realnet/client",
+	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "cmd/internal/overview core/chat core/replica realnet/emoji internal/crosscheck linearizability realnet/client",
 		tests: "core/session " + examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
@@ -195,8 +196,8 @@ var rooms = []room{
 	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/overview cmd/internal/shell core/raft " +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
-		"core/chat core/raft core/replica linearizability realnet realnet/client realnet/loopback realnet/recording"},
-	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability realnet/progress", modules: "github.com/spf13"},
+		"core/chat core/raft core/replica internal/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},
+	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "internal/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
@@ -207,13 +208,13 @@ var rooms = []room{
 
 	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 internal/refpage cmd/internal/helppage cmd/internal/hinttest cmd/internal/slacktest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},
-	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
+	{name: "cmd/parleysim", ours: "internal/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
 	{name: "cmd/parleybench", ours: "cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: machines + " linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
+	{name: "cmd/parleystorm", ours: machines + " internal/crosscheck linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},
 	// It measures others, too, and knows nothing of ours.
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},

@@ -29,11 +29,11 @@ func seedFlags(seed uint64, profile Profile) string {
 	return fmt.Sprintf("-seed=%d -profile=%s", seed, profile)
 }
 
-// show tells a world that has passed, in one line.
+// show tells a world that has passed, and how much of it Porcupine has checked.
 func show(t *testing.T, r *Result) {
 	t.Helper()
 	if r.Failure == nil && r.Stopped == "" {
-		tell(t, r.String()+": nothing found")
+		tell(t, r.String()+": nothing found\n"+r.Stats.Porcupine.String())
 	}
 }
 

@@ -123,6 +123,7 @@ func TestSeeds(t *testing.T) {
 		judged += r.Report.Stats.Operations
 		unmodelled += r.Report.Stats.Outside
 		all.Virtual += r.Stats.Virtual
+		all.Porcupine.Add(r.Stats.Porcupine)
 		all.Events += r.Stats.Events
 		all.Acknowledged += r.Stats.Acknowledged
 		if from == to {
@@ -141,7 +142,8 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	seeds := to - from + 1
-	if sum := fmt.Sprintf("%d seeds: %v virtual, %d events, %d commands acknowledged, %d vacuous", seeds, all.Virtual, all.Events, all.Acknowledged, vacuous); *seedsFlag != "" {
+	if sum := fmt.Sprintf("%d seeds: %v virtual, %d events, %d commands acknowledged, %d vacuous; %v",
+		seeds, all.Virtual, all.Events, all.Acknowledged, vacuous, all.Porcupine); *seedsFlag != "" {
 		tell(t, sum)
 	} else if seeds > 1 {
 		t.Log(sum)
@@ -151,6 +153,9 @@ func TestSeeds(t *testing.T) {
 	}
 	if seeds >= 50 && unmodelled > judged/10 {
 		t.Errorf("%d of %d operations were refused for reasons that the judge has no model of: the workload is off", unmodelled, judged)
+	}
+	if seeds >= 50 && all.Porcupine.Percent() < 90 {
+		t.Errorf("Porcupine has decided too little: %#v", all.Porcupine)
 	}
 }
 
@@ -307,7 +312,8 @@ func TestARunIsTheSameEveryTime(t *testing.T) {
 func TestSeedRunsOnlyItsWorld(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command(os.Args[0], "-test.v", "-seed=3").CombinedOutput()
-	if text := string(out); err != nil || strings.Count(text, "=== RUN") != 1 || strings.Count(text, "nothing found") != 1 || !strings.Contains(text, "seed 3: ") {
+	if text := string(out); err != nil || strings.Count(text, "=== RUN") != 1 || strings.Count(text, "nothing found") != 1 || !strings.Contains(text, "seed 3: ") ||
+		!strings.Contains(text, "Porcupine checked ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -255,6 +255,10 @@ func TestDemo(t *testing.T) {
 			t.Errorf("line %d is %q, want %q…", i+1, lines[i], want[i])
 		}
 	}
+	var checked int
+	if _, err := fmt.Sscanf(lines[7], "history %d operations: linearizable; Porcupine checked %d operations", new(int), &checked); err != nil || checked < 42 {
+		t.Errorf("Porcupine has not checked both accounts and all messages: %q", lines[7])
+	}
 	if left, _ := os.ReadDir(temp); len(left) > 0 {
 		t.Errorf("it leaves %v behind", left)
 	}

@@ -44,7 +44,8 @@ kept.
 
 A fleet fails if a world does, and also if it does not test what it should: if more than a tenth of
 its worlds answer less than a fifth of what clients try, or show the judge no answer; if more than a tenth of all operations are
-refused for reasons that the judge has no model of; if in 10,000 worlds or more a common mark is never
+refused for reasons that the judge has no model of; if in 500 worlds or more Porcupine decides less than 95 % of the
+acknowledged sends, or of the pages; if in 10,000 worlds or more a common mark is never
 reached, a kind of fault never strikes, or a checker never looks. One world beside the
 seeds is a canary, in which a disk loses synced data: the fleet fails if no checker notices.
 

@@ -20,6 +20,7 @@ type mutant struct {
 	tests                             string // of class harness: packages whose tests are asked; usually ./sim
 	explore                           string // the scope of sim/explore that finds it
 	shown                             string // the plan by which docs/internals/simulator.md shows it
+	alone                             string // the checker that must find it while all others are off
 
 	files    []string // that it touches …
 	packages []string // … and their packages, as go test wants them
@@ -110,7 +111,7 @@ func parsePatch(file, text string) (mutant, error) {
 func parseHeader(file, text string) (mutant, error) {
 	m := mutant{file: file, tests: "./sim"}
 	fields := map[string]*string{"id": &m.id, "class": &m.class, "source": &m.source, "needs": &m.needs, "expects": &m.expects,
-		"policy": &m.policy, "survives": &m.survives, "tests": &m.tests, "explore": &m.explore, "shown": &m.shown}
+		"policy": &m.policy, "survives": &m.survives, "tests": &m.tests, "explore": &m.explore, "shown": &m.shown, "alone": &m.alone}
 	head, diff, _ := strings.Cut(text, "\ndiff ")
 	var last *string
 	for line := range strings.Lines(head) {

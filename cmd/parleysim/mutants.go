@@ -263,6 +263,9 @@ func (c *mutantsCommand) try(ctx context.Context, tree string, t *trial) error {
 	if m.policy != "" { // two runs may differ
 		flags = append(flags, "--twin")
 	}
+	if m.alone != "" {
+		flags = append(flags, "--only-checker="+m.alone)
+	}
 	if err = c.look(ctx, binary, t, flags); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/crosscheck"
 	"parley/sim"
 )
 
@@ -41,6 +42,7 @@ type tally struct {
 	Holes       []string              `json:"holes"`     // what the fleet ought to have tested and did not
 	Failovers   map[string]*failovers `json:"failovers"` // by what happened to the leader
 	Interrupted bool                  `json:"interrupted,omitempty"`
+	Porcupine   crosscheck.Counts     `json:"porcupine"`
 
 	conditions *conditions
 	pairs      map[[2]sim.Mark]bool
@@ -106,6 +108,7 @@ func (t *tally) add(o *outcome) (isNew bool) {
 	for _, name := range sim.Checkers() {
 		t.Checks[name] += o.stats.Checks.Of(name)
 	}
+	t.Porcupine.Add(o.stats.Porcupine)
 	t.Judged += uint64(o.judged)
 	t.Unmodelled += uint64(o.outside)
 	if o.nothing {
@@ -190,6 +193,9 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 		t.hole(uint64(t.Low) > t.Seeds/10, "%d of %d worlds answer less than a fifth of what clients try", t.Low, t.Seeds)
 		t.hole(uint64(t.Nothing) > t.Seeds/10, "%d of %d worlds show the judge no answer", t.Nothing, t.Seeds)
 		t.hole(t.Unmodelled > t.Judged/10, "%d of %d operations were refused for reasons that the judge has no model of", t.Unmodelled, t.Judged)
+	}
+	if t.Seeds >= 10*enoughSeeds { // in a smaller fleet, one large conversation that is not decided weighs too much
+		t.hole(t.Porcupine.Percent() < 95, "Porcupine has decided only %d %% of the acknowledged sends, or of the pages", t.Porcupine.Percent())
 	}
 	if t.Seeds >= manySeeds {
 		for _, m := range t.Never {

@@ -170,6 +170,9 @@ func (t *tally) String() string {
 	line("novelty", "%d marks, %d pairs of them; seed %d was the last with a new one; after%s", last.Marks, last.Pairs, t.Newest, t.curve())
 	line("thin", "%d worlds answer less than a fifth, %d show the judge too little; it has no model of %d of %d answers",
 		t.Low, t.Vacuous, t.Unmodelled, t.Judged)
+	p := t.Porcupine
+	line("porcupine", "%d operations checked and %d unknown, in %d steps: %d of %d acknowledged sends, %d of %d pages",
+		p.Checked, p.Unknown, p.Steps, p.SendsChecked, p.Sends, p.PagesChecked, p.Pages)
 	if t.Canary != "" {
 		line("canary", "%s", t.Canary)
 	}

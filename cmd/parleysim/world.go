@@ -19,6 +19,7 @@ type conditions struct {
 	profile    string
 	noFaults   []string
 	noCheckers []string
+	only       string // the one checker that stays on; empty: all
 	twin       bool
 	codec      string
 }
@@ -30,6 +31,7 @@ func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 	f.StringVar(&c.profile, "profile", profile, "size of worlds: lite, std, long, or mixed (every fourth seed std, the others lite)")
 	f.StringSliceVar(&c.noFaults, "no-fault", nil, "leave out faults of this `KIND`; also loss, dup, slow, late")
 	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker of this `NAME`")
+	f.StringVar(&c.only, "only-checker", "", "turn off all checkers but the one of this `NAME`")
 	f.BoolVar(&c.twin, "twin", false, "run every world twice; the traces must be equal")
 	f.StringVar(&c.codec, "codec", "copy", "how messages between servers cross a link: copy, or wire, which encodes and decodes them (with --twin: of the first run)")
 }
@@ -47,6 +49,12 @@ func (c *conditions) check() error {
 		if !slices.Contains(checkers, name) {
 			return usage("--no-checker=%s: want one of %s", name, strings.Join(checkers, ", "))
 		}
+	}
+	if c.only != "" {
+		if !slices.Contains(sim.Checkers(), c.only) || len(c.noCheckers) > 0 {
+			return usage("--only-checker=%s: want one of %s, and no --no-checker", c.only, strings.Join(sim.Checkers(), ", "))
+		}
+		c.noCheckers = slices.DeleteFunc(checkers, func(name string) bool { return name == c.only || name == sim.Certificate })
 	}
 	if _, err := (sim.Plan{}).Without(c.noFaults...); err != nil {
 		return usage("--no-fault: %w", err)
@@ -140,7 +148,9 @@ func (c *conditions) words() string {
 	if len(c.noFaults) > 0 {
 		fmt.Fprintf(&words, " --no-fault=%s", strings.Join(c.noFaults, ","))
 	}
-	if len(c.noCheckers) > 0 {
+	if c.only != "" {
+		words.WriteString(" --only-checker=" + c.only)
+	} else if len(c.noCheckers) > 0 {
 		fmt.Fprintf(&words, " --no-checker=%s", strings.Join(c.noCheckers, ","))
 	}
 	if c.twin {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/crosscheck"
 	lin "parley/linearizability"
 	"parley/realnet/recording"
 )
@@ -296,7 +297,7 @@ func (s *storm) printFigures() {
 	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections", len(s.servers), starts, s.term, s.net.accepted.Load())
 }
 
-// judge has the judge decide the history.
+// judge has the judge and Porcupine decide the history.
 func (s *storm) judge() error {
 	file, err := os.Open(filepath.Join(s.dir, historyName))
 	if err != nil {
@@ -318,6 +319,11 @@ func (s *storm) judge() error {
 			return fmt.Errorf("the judge says %s\nTo see it: go run ./cmd/parley check --html out.html %s", text, file.Name())
 		}
 		s.figure("judge", "%s", text)
-		return nil
 	}
+	second := crosscheck.Check(history, crosscheck.Options{Whole: true})
+	if second.Verdict == lin.Illegal {
+		return fmt.Errorf("%v\nTo see it: go run ./cmd/parley check --porcupine --html out.html %s", second, file.Name())
+	}
+	s.figure("porcupine", "%v", second)
+	return nil
 }

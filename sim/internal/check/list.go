@@ -44,6 +44,7 @@ var checkers = [...]func() Checker{
 	erasureChecker,
 	importsChecker,
 	programsChecker,
+	porcupineChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

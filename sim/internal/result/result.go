@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/crosscheck"
 	lin "parley/linearizability"
 	"parley/sim/internal/check"
 	"parley/sim/plan"
@@ -74,6 +75,8 @@ type Stats struct {
 	HungHeat    int        // … and "hung-disk"
 	Failovers   []Failover // if the plan asks for them
 	ChangeHeat  int        // like Heat, for timed changes of members
+
+	Porcupine crosscheck.Counts
 }
 
 // EachHeat says of every time limit how near the run has come to it, in percent.

@@ -127,6 +127,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"an acknowledged message is not in the history that was read", "history", "", func(w *World) {
 			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })
 		}},
+		{"two messages have one number, and the judge is off", "porcupine", "gets number 1", func(w *World) {
+			w.without = []string{"history"}
+			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })
+		}},
 		{"a push shows another body", "history", "", func(w *World) {
 			spoil(w, func(e *lin.Event) bool { return e.E == lin.Push && e.Body != "" }, func(e *lin.Event) { e.Body += "?" })
 		}},

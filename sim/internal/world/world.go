@@ -13,7 +13,7 @@
 //	operators*.go                 changes of members; versions.go has rolling upgrades
 //	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
 //	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd, jobs
-//	history.go                    what the judge reads
+//	history*.go                   what the judge and Porcupine read
 //	trace.go, tape.go, marks.go   what is recorded of a run: its hash, its steps, and the situations that it has met
 //	explanation.go, diagnosis.go  what a failure says beside its rule
 //	feature.go, view.go           what packages workload and check see of all that
@@ -250,7 +250,7 @@ func (w *World) fail(checker, format string, args ...any) {
 // roleIn is the role of the replica that a failure names first.
 func (w *World) roleIn(checker, text string) string {
 	switch checker {
-	case "liveness", "history", "digest", "budget", stopped:
+	case "liveness", "history", check.Porcupine, "digest", "budget", stopped:
 		return "" // found at the end, when roles have changed
 	}
 	who := tape.FirstNamed(text)

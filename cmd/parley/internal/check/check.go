@@ -20,6 +20,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
+	"parley/internal/crosscheck"
 	lin "parley/linearizability"
 	"parley/realnet/progress"
 )
@@ -34,6 +35,8 @@ type Checker struct {
 	skew    time.Duration // of joined files
 	lease   time.Duration // or 0: as the file says
 	devices uint64        // the same
+
+	porcupine bool // instead of the judge
 }
 
 // New returns a checker with the default of each flag.
@@ -45,13 +48,15 @@ func New(a *app.App) *Checker {
 func (c *Checker) Flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order that the positions claim")
 	f.BoolVar(&c.options.Search, "search", false, "search for any order, without looking at positions")
+	f.BoolVar(&c.porcupine, "porcupine", false, "have only Porcupine check accounts and conversations, with a small model of its own")
 	f.StringVar(&c.core.path, "core", "", "write a small history that still fails to the file `OUT`; for several files, OUT is a directory")
 	f.StringVar(&c.join, "join", "", "judge all files as one history, which is written to `OUT`")
 	f.DurationVar(&c.skew, "skew", time.Second, "by how much the clocks of joined recorders may have differed")
 	f.StringVar(&c.html.path, "html", "", "draw what was found as a web page in the file `OUT`; for several files, OUT is a directory")
 	f.DurationVar(&c.lease, "lease", 0, "how long the cluster's leases last, usually 30s; one that ends sooner is illegal (default: as the file says)")
 	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster allows `N` devices an account, usually 16 (default: as the file says)")
-	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("each method gives up after trying `N` states; the search gets 16 more for each operation (default %d)", lin.DefaultBudget))
+	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("each method gives up after trying `N` states; the search gets 16 more for each operation (default %d). "+
+		"Porcupine gets N steps for each name and conversation (default %d)", lin.DefaultBudget, crosscheck.DefaultBudget))
 }
 
 // Run judges the files. Its error has the exit code of the worst.
@@ -61,6 +66,8 @@ func (c *Checker) Run(ctx context.Context, files []string) error {
 		return problem.Usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
 	case c.lease != 0 && c.lease < time.Millisecond:
 		return problem.Usage("--lease %v: at least 1ms", c.lease)
+	case c.porcupine && (c.options.Certificate || c.options.Search || c.core.path != "" || c.lease != 0 || c.devices != 0):
+		return problem.Usage("--certificate, --search, --core, --lease and --max-devices are for the judge: leave them out, or leave out --porcupine")
 	case c.skew < 0:
 		return problem.Usage("--skew %v: clocks differ by 0 or more", c.skew)
 	}
@@ -86,7 +93,7 @@ func (c *Checker) judgeAll(files []string) error {
 		if err == nil {
 			err = c.tell(file, len(files) > 1, report)
 		}
-		p := &problem.Error{Exit: report.Verdict.ExitCode()}
+		p := &problem.Error{Exit: report.verdict.ExitCode()}
 		switch {
 		case errors.As(err, &p):
 			c.complain(p)
@@ -123,10 +130,20 @@ func (c *Checker) complain(p *problem.Error) {
 	problem.Report(c.Stderr, p)
 }
 
-func (c *Checker) check(file string) (lin.Report, error) {
+// A report is what the judge or Porcupine has found in one file.
+type report struct {
+	verdict lin.Verdict
+	text    string
+	json    any
+}
+
+func (c *Checker) check(file string) (report, error) {
 	h, size, err := c.load(file)
 	if err != nil {
-		return lin.Report{}, err
+		return report{}, err
+	}
+	if c.porcupine {
+		return c.askPorcupine(file, h)
 	}
 	defer spare(size)()
 	h.Meta.LeaseMs = cmp.Or(uint64(c.lease.Milliseconds()), h.Meta.LeaseMs)
@@ -137,10 +154,20 @@ func (c *Checker) check(file string) (lin.Report, error) {
 	if r.Verdict > lin.Unknown {
 		c.doubtClocks(h)
 	}
-	return r, errors.Join(
+	if r.Findings == nil {
+		r.Findings = []lin.Finding{}
+	}
+	return report{r.Verdict, r.String(), render.ReportJSON{V: 1, T: "history", File: file, Report: r}}, errors.Join(
 		c.html.write(file, func(w io.Writer) error { return r.HTML(w, h) }),
 		c.writeCore(file, r),
 	)
+}
+
+func (c *Checker) askPorcupine(file string, h *lin.History) (report, error) {
+	end := c.progress().Start(fmt.Sprintf("checking %d events", h.Len()), 0, progress.Items)
+	r := crosscheck.Check(h, crosscheck.Options{Budget: c.options.Budget})
+	end()
+	return report{r.Verdict, r.String(), render.PorcupineJSON{V: 1, T: "porcupine", File: file, Report: r}}, c.html.write(file, r.HTML)
 }
 
 func (c *Checker) load(file string) (*lin.History, int64, error) {
@@ -228,19 +255,16 @@ func (c *Checker) progress() *progress.Line {
 }
 
 // tell prints the judgement; of several files, each under its name.
-func (c *Checker) tell(file string, several bool, r lin.Report) error {
-	if r.Findings == nil {
-		r.Findings = []lin.Finding{}
-	}
+func (c *Checker) tell(file string, several bool, r report) error {
 	var text strings.Builder
 	if several {
 		fmt.Fprintf(&text, "%s: ", safe.Text(file))
 	}
-	for i, line := range strings.Split(strings.TrimSuffix(r.String(), "\n"), "\n") {
+	for i, line := range strings.Split(strings.TrimSuffix(r.text, "\n"), "\n") {
 		if i > 0 {
 			text.WriteByte('\n')
 		}
 		text.WriteString(safe.Text(line)) // names and texts of a stranger's file
 	}
-	return c.Show(render.ReportJSON{V: 1, T: "history", File: file, Report: r}, text.String())
+	return c.Show(r.json, text.String())
 }

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
+	"parley/internal/crosscheck"
 	lin "parley/linearizability"
 	"parley/realnet/recording"
 )
@@ -241,7 +242,7 @@ func (d *demo) restart(ctx context.Context) (render.DemoJSON, error) {
 	return render.DemoJSON{Text: "all stopped, all started; digest " + after + " unchanged"}, nil
 }
 
-// history reads everything once more, and has all that was seen judged.
+// history reads everything once more, and has the judge and Porcupine check all that was seen.
 func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
 	d.record.Phase(lin.PhaseHealed)
 	if err := errors.Join(d.ada.readAll(ctx), d.bob.readAll(ctx), d.bob.listen(ctx)); err != nil { // bob has it all, even so
@@ -268,5 +269,10 @@ func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
 	if report.Verdict != lin.Pass {
 		return render.DemoJSON{}, errors.New(strings.TrimSpace(report.String()))
 	}
-	return render.DemoJSON{Text: fmt.Sprintf("%d operations: linearizable", report.Stats.Operations), Count: report.Stats.Operations}, nil
+	second := crosscheck.Check(h, crosscheck.Options{})
+	if second.Verdict == lin.Illegal {
+		return render.DemoJSON{}, errors.New(second.String())
+	}
+	return render.DemoJSON{Text: fmt.Sprintf("%d operations: linearizable; %v", report.Stats.Operations, second.Counts),
+		Count: report.Stats.Operations, Porcupine: &second.Counts}, nil
 }

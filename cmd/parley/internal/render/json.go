@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/crosscheck"
 	lin "parley/linearizability"
 	"parley/realnet/client"
 )
@@ -272,6 +273,14 @@ type ReportJSON struct {
 	lin.Report
 }
 
+// PorcupineJSON is what Porcupine has found in one history.
+type PorcupineJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // porcupine
+	File string `json:"file"`
+	crosscheck.Report
+}
+
 // DemoJSON is one line of the demo's report.
 type DemoJSON struct {
 	V     int    `json:"v"`
@@ -280,6 +289,8 @@ type DemoJSON struct {
 	Text  string `json:"text"`
 	Ms    int64  `json:"ms,omitempty"`    // leader, failover, ok
 	Count int    `json:"count,omitempty"` // messages, delivery, history
+
+	Porcupine *crosscheck.Counts `json:"porcupine,omitempty"` // history
 }
 
 // SentObject is the receipt of an acknowledged message.

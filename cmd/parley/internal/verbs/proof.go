@@ -22,6 +22,9 @@ There are two methods. --certificate checks the order given by the log positions
 --search looks for any order, and ignores the positions. With neither flag, the positions are tried first,
 and the search runs if there are none or they do not explain the history.
 
+--porcupine asks the checker Porcupine instead, for a second opinion. Its model is small, and covers only
+accounts and conversations. It reads the times of calls and answers, and no positions.
+
 The exit code is that of the worst file:
   0  pass: an order that explains everything was exhibited
  10  illegal: no order does
@@ -41,8 +44,8 @@ func demoCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Start three server processes in a temporary directory, let ada write to bob, kill the leader with
-SIGKILL halfway, stop and start all, and have the recorded history judged. Exit code 0 if everything
-held, else 1: then the line that broke is named, and directory and history stay.`,
+SIGKILL halfway, stop and start all, and have the judge and Porcupine check the recorded history.
+Exit code 0 if everything held, else 1: then the line that broke is named, and directory and history stay.`,
 		Annotations: map[string]string{offline: "records by itself"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Messages < 2 {

@@ -1,0 +1,141 @@
+package crosscheck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	lin "parley/linearizability"
+)
+
+// accounts is what the answers say about who is who, in whatever order they came. Names are in lower case.
+type accounts struct {
+	uids     map[string]uint64   // by device
+	devices  map[string][]string // the names that a device may have
+	names    map[uint64]string   // by uid
+	made     map[uint64]bool     // the uids that recorded calls have made, those of webhooks too
+	signUps  map[string][]*call  // by name, without the refused ones
+	erasures []*call
+}
+
+// signsUp says that a call asks for a name. An administrator's command that only repeats an earlier one is answered without a uid.
+func (c *call) signsUp() bool {
+	return c.Op == lin.OpSignup ||
+		c.isAdmin(lin.AdminCreateBot, lin.AdminImportMember, lin.AdminImportGuest, lin.AdminImportBot) && !(c.ok() && c.answer.UID == 0)
+}
+
+func findAccounts(calls []*call) *accounts {
+	a := &accounts{uids: map[string]uint64{}, devices: map[string][]string{}, names: map[uint64]string{}, made: map[uint64]bool{},
+		signUps: map[string][]*call{}}
+	for _, c := range calls {
+		if !c.refused() {
+			a.learn(c)
+		}
+	}
+	return a
+}
+
+func (a *accounts) learn(c *call) {
+	name, uid := lower(c.Name), c.answer.UID
+	if c.signsUp() {
+		a.signUps[name] = append(a.signUps[name], c)
+	}
+	if c.ok() && (c.signsUp() || c.isAdmin(lin.AdminImportLabel) || c.inRoom(lin.RoomCreateHook)) {
+		a.made[uid], a.names[uid] = true, name
+	}
+	switch opens := c.Op == lin.OpSignup || c.Op == lin.OpLogin; {
+	case opens && c.ok():
+		a.uids[c.Dev], a.devices[c.Dev], a.names[uid] = uid, []string{name}, name
+	case opens && a.uids[c.Dev] == 0 && !slices.Contains(a.devices[c.Dev], name):
+		a.devices[c.Dev] = append(a.devices[c.Dev], name)
+	case c.Erase, c.isAdmin(lin.AdminErase):
+		a.erasures = append(a.erasures, c)
+	}
+}
+
+// lower changes only A to Z, because names that differ in other letters are different names.
+func lower(name string) string {
+	return strings.Map(func(r rune) rune {
+		if r >= 'A' && r <= 'Z' {
+			r += 'a' - 'A'
+		}
+		return r
+	}, name)
+}
+
+// sort gives a call to the partition of the name that it is about.
+func (a *accounts) sort(c *call, all *partitions) {
+	add := func(name string, k kind, uid uint64, optional bool) {
+		all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: uid}, optional)
+	}
+	switch {
+	case c.signsUp() && c.answer.Code == "E_NAME_TAKEN":
+		add(c.Name, findTaken, 0, false)
+	case c.Op == lin.OpLogin && c.answer.Code == "E_NO_SUCH_USER":
+		add(c.Name, findFree, 0, false)
+	case c.refused():
+	case c.signsUp():
+		add(c.Name, signUp, c.answer.UID, c.unknown())
+	case c.Op == lin.OpLogin && c.ok():
+		add(c.Name, findTaken, c.answer.UID, false)
+	case c.Op == lin.OpDelete:
+		for _, name := range a.devices[c.Dev] {
+			add(name, deleteAccount, a.uids[c.Dev], c.unknown() || len(a.devices[c.Dev]) > 1)
+		}
+	case c.isAdmin(lin.AdminDelete):
+		add(c.Name, deleteAccount, 0, c.unknown())
+	case c.isAdmin(lin.AdminErase) && c.ok() && a.made[c.UID]:
+		add(c.Name, eraseAccount, c.UID, false)
+	case c.isAdmin(lin.AdminErase): // the uid may be that of a sign-up without an answer
+		add(c.Name, deleteAccount, c.UID, true)
+	}
+}
+
+// partner returns the uid that had the name c.To during an answered call, or 0 if that is in doubt.
+func (a *accounts) partner(c *call) (uid uint64) {
+	signUps := a.signUps[lower(c.To)]
+	for _, s := range signUps {
+		replaces := func(next *call) bool { return s.ok() && next.ok() && s.to < next.from && next.to < c.from }
+		switch {
+		case s.from > c.to, slices.ContainsFunc(signUps, replaces):
+		case s.unknown(), uid != 0:
+			return 0
+		default:
+			uid = s.answer.UID
+		}
+	}
+	return uid
+}
+
+// mayBeBetween says whether a call may come from one account, and name the other.
+func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
+	return (a.uids[c.Dev] == 0 || a.uids[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)) &&
+		(c.To == "" || a.names[other] == "" || a.names[other] == lower(c.To))
+}
+
+// mayBeErased says whether anybody had asked to erase the account by that time.
+func (a *accounts) mayBeErased(uid uint64, at int64) bool {
+	return slices.ContainsFunc(a.erasures, func(c *call) bool {
+		return c.from <= at && (c.UID == uid || c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0))
+	})
+}
+
+// stranger names somebody whom a call's answer shows, and who has not signed up in this history. It is empty if there is nobody.
+func (a *accounts) stranger(c *call) string {
+	switch {
+	case c.signsUp() && c.answer.Code == "E_NAME_TAKEN" && a.signUps[lower(c.Name)] == nil:
+		return quote(c.Name)
+	case c.ok() && a.devices[c.Dev] == nil && c.Dev != lin.Operator && !strings.HasPrefix(c.Dev, lin.TokenPrefix):
+		return "the owner of device " + quote(c.Dev)
+	}
+	uids := append([]uint64{c.answer.UID}, c.answer.Conv...)
+	for _, row := range c.answer.Rows {
+		uids = append(uids, row.From)
+	}
+	for _, uid := range uids {
+		if uid != 0 && !a.made[uid] {
+			return fmt.Sprintf("account %d", uid)
+		}
+	}
+	return ""
+}

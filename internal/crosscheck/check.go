@@ -1,0 +1,184 @@
+// Package crosscheck has Porcupine check a history, as a second opinion beside the judge.
+//
+// It shares the format of histories with package linearizability, and no rule with that package or with core. It reads only when each
+// call began and what it was answered when, never a position in the log. README.md says what it leaves out.
+//
+//	model.go                       the rules: read this first
+//	calls.go                       pairs the lines of a history
+//	accounts.go, conversations.go  turn calls into operations, and find the object of each
+//	partition.go                   the search for one object, with unknown outcomes and the budget
+//	explain.go                     a failure in words, and Porcupine's picture
+package crosscheck
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/anishathalye/porcupine"
+
+	lin "parley/linearizability"
+)
+
+// DefaultBudget is enough for a conversation of about 40,000 operations.
+const DefaultBudget = 2_000_000
+
+// Options say how a history is checked.
+type Options struct {
+	Budget int  // steps for each name and conversation; 0 means DefaultBudget
+	Whole  bool // everybody has recorded, even if the history does not say so
+}
+
+// A Report is what Check found. Its verdict is never lin.PositionContract.
+type Report struct {
+	Verdict  lin.Verdict   `json:"verdict"`
+	Findings []lin.Finding `json:"findings"`
+	Counts   Counts        `json:"porcupine"`
+
+	passed, failed []*partition
+}
+
+// Counts say how much Porcupine has checked. They count only calls with answers.
+type Counts struct {
+	Checked int `json:"checked"` // operations on the objects that were decided
+	Unknown int `json:"unknown"` // operations on the others
+	Steps   int `json:"steps"`
+
+	Sends        int `json:"sends"` // acknowledged ones in the history
+	SendsChecked int `json:"sends_checked"`
+	Pages        int `json:"pages"`
+	PagesChecked int `json:"pages_checked"`
+}
+
+// Add adds the counts of another history.
+func (c *Counts) Add(d Counts) {
+	*c = Counts{c.Checked + d.Checked, c.Unknown + d.Unknown, c.Steps + d.Steps,
+		c.Sends + d.Sends, c.SendsChecked + d.SendsChecked, c.Pages + d.Pages, c.PagesChecked + d.PagesChecked}
+}
+
+// Percent is the share of the acknowledged sends or of the pages that was decided, whichever is less. It is rounded down.
+func (c Counts) Percent() int {
+	share := func(part, all int) int {
+		if all == 0 {
+			return 100
+		}
+		return int(100 * int64(part) / int64(all))
+	}
+	return min(share(c.SendsChecked, c.Sends), share(c.PagesChecked, c.Pages))
+}
+
+func (c Counts) String() string {
+	text := fmt.Sprintf("Porcupine checked %d operations", c.Checked)
+	if c.Unknown > 0 {
+		text += fmt.Sprintf(" and left %d unknown", c.Unknown)
+	}
+	return text
+}
+
+// String is the verdict, and a line for each finding.
+func (r Report) String() string {
+	text := fmt.Sprintf("%s  %v", strings.ToUpper(r.Verdict.String()), r.Counts)
+	for _, f := range r.Findings {
+		text += fmt.Sprintf("\n  %-17s %s", f.Rule, f.Text)
+	}
+	return text
+}
+
+// Check checks a well-formed history, such as lin.Read returns. The report depends on nothing but the history and the options.
+func Check(h *lin.History, o Options) Report {
+	rec := readCalls(h)
+	people := findAccounts(rec.calls)
+	all := partitions{byObject: map[object]*partition{}, end: rec.end}
+	r := Report{Findings: []lin.Finding{}}
+	stranger := ""
+	for _, c := range rec.calls {
+		people.sort(c, &all)
+		c.count(&r.Counts.Sends, &r.Counts.Pages)
+		if stranger == "" && !rec.whole && !o.Whole {
+			stranger = people.stranger(c)
+		}
+	}
+	findConversations(rec.calls, people).sort(rec.calls, &all)
+	for _, p := range all.list {
+		switch result := r.search(p, cmp.Or(o.Budget, DefaultBudget)); {
+		case result == porcupine.Ok:
+			r.decided(p, &r.passed)
+		case result == porcupine.Unknown:
+			r.undecided(p, lin.RuleBudget, "the search was not done after %d steps", cmp.Or(o.Budget, DefaultBudget))
+		case stranger != "":
+			r.undecided(p, lin.RulePart, "no order fits, but %s has not signed up in this history. %s", stranger, joinHint)
+		case !rec.whole && !o.Whole && p.mayBeOlder():
+			r.undecided(p, lin.RulePart, "it has more messages than were sent in this history. %s", joinHint)
+		default:
+			r.decided(p, &r.failed)
+			r.add(lin.RuleSearch, lin.Illegal, p.explain)
+		}
+	}
+	if !rec.ended {
+		r.doubt(lin.RuleEnd, "the recording has no end, or lacks lines, so it cannot pass")
+	}
+	if r.Counts.Checked+r.Counts.Unknown == 0 {
+		r.doubt(lin.RuleVacuous, "no call that the model knows has an answer")
+	}
+	return r
+}
+
+const joinHint = "All recordings of the cluster together can be checked (parley check --porcupine --join)"
+
+// mayBeOlder says that a room was there before the history, and that others may have written into it.
+func (p *partition) mayBeOlder() bool {
+	return p.room != 0 && p.hasGaps() && !p.entries[0].call.inRoom(lin.RoomCreate, lin.RoomCreatePrivate)
+}
+
+func (c *call) count(sends, pages *int) {
+	switch {
+	case c.ok() && c.isSend():
+		*sends++
+	case c.ok() && c.isPage():
+		*pages++
+	}
+}
+
+func (r *Report) search(p *partition, budget int) porcupine.CheckResult {
+	result, steps := p.search(budget)
+	r.Counts.Steps += steps
+	return result
+}
+
+func (r *Report) decided(p *partition, list *[]*partition) {
+	*list = append(*list, p)
+	for _, e := range p.entries {
+		if !e.optional {
+			r.Counts.Checked++
+			e.call.count(&r.Counts.SendsChecked, &r.Counts.PagesChecked)
+		}
+	}
+}
+
+func (r *Report) undecided(p *partition, rule, format string, args ...any) {
+	for _, e := range p.entries {
+		if !e.optional {
+			r.Counts.Unknown++
+		}
+	}
+	r.doubt(rule, p.String()+": "+fmt.Sprintf(format, args...))
+}
+
+func (r *Report) doubt(rule, text string) {
+	r.add(rule, lin.Unknown, func() (string, []uint64) { return text, nil })
+}
+
+// add keeps the first three findings of each rule. Only those are put into words, which may take another search.
+func (r *Report) add(rule string, v lin.Verdict, explain func() (text string, calls []uint64)) {
+	r.Verdict = max(r.Verdict, v)
+	room := 3
+	for _, f := range r.Findings {
+		if f.Rule == rule {
+			room--
+		}
+	}
+	if room > 0 {
+		text, calls := explain()
+		r.Findings = append(r.Findings, lin.Finding{Verdict: v, Rule: rule, Ops: calls, Text: text})
+	}
+}

@@ -1,0 +1,166 @@
+package crosscheck
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/anishathalye/porcupine"
+
+	"parley/internal/tier"
+	lin "parley/linearizability"
+)
+
+// Each history passes with its first ending, and is illegal with its second.
+func TestRules(t *testing.T) {
+	const one, two = "ann send bob a = 1; ", "ann send bob a = 1; ann send bob b = 2; "
+	for _, c := range []struct{ name, history, right, wrong string }{
+		{"a name is taken", "cat signup ANN", " ! E_NAME_TAKEN", " = 3"},
+		{"deleting frees a name", "ann delete =; cat signup ann", " = 3", " ! E_NAME_TAKEN"},
+		{"one of two gets a name", "x signup cat; y signup cat = 3; x", " ! E_NAME_TAKEN", " = 4"},
+		{"a login finds the account", "x login ann", " = 1", " ! E_NO_SUCH_USER"},
+		{"a deleted account stays away", "ann delete =; x signup ann = 3; y login ann", " = 3", " = 1"},
+		{"erasing frees a name", "bob erase ann 1 =; x signup ann", " = 3", " ! E_NAME_TAKEN"},
+		{"erasing spares a namesake", "ann delete =; x signup ann = 3; bob erase ann 1 =; y login ann", " = 3", " ! E_NO_SUCH_USER"},
+		{"an unanswered sign-up makes one account", "x signup cat; y login cat = 3; z login cat", " = 3", " = 4"},
+		{"an unanswered deletion is final", "ann delete; x login ann = 1; y login ann ! E_NO_SUCH_USER; z login ann", " ! E_NO_SUCH_USER", " = 1"},
+
+		{"lost write", one + "ann send bob b", " = 2", " = 1"},
+		{"doubled send", one + "bob page ann", " = 1 1:a", " = 2 1:a 2:a"},
+		{"stale read", two + "bob page ann", " = 2 1:a 2:b", " = 1 1:a"},
+		{"reordered page", two + "bob page ann", " = 2 1:a 2:b", " = 2 1:b 2:a"},
+		{"reordered sends", "ann send bob a", "; bob send ann b = 1; ann = 2", " = 2; bob send ann b = 1"},
+		{"a number is skipped", one + "ann send bob b", " = 2", " = 3"},
+		{"reads do not go back", "ann send bob a; bob page ann = 1 1:a; bob page ann", " = 1 1:a; ann = 1", " = 0; ann = 1"},
+		{"a page begins where it was asked to", two + "bob page ann", " 1 = 2 2:b", " = 2 2:b"},
+		{"a page is full", two, "bob set page-messages=1 =; bob page ann = 2 1:a", "bob page ann = 2 1:a"},
+		{"a thread has gaps, and an order", two + "bob thread ann", " = 2 2:b", " = 2 2:b 1:a"},
+		{"a message has its author", "", one + "bob page ann = 1 1:a", "bob send ann a = 1; bob page ann = 1 1:a"},
+
+		{"an unanswered send may come late, but once", "ann send bob a; bob page ann = 0; bob page ann", " = 1 1:a", " = 2 1:a 2:a"},
+		{"an unanswered send need not come", "ann send bob a; bob send ann b", " = 1", " = 3"},
+		{"a failed send never comes", "ann send bob a; ann fails; bob page ann", " = 0", " = 1 1:a"},
+		{"a refused send never comes", "ann send bob a ! E_RATE; bob page ann", " = 0", " = 1 1:a"},
+		{"a send reaches nobody else", "ann send ", "bob a; bob page ann = 1 1:a", "cat a; bob page ann = 1 1:a"},
+
+		{"an edit shows", one + "ann edit bob 1 b =; bob page ann", " = 1 1*:b", " = 1 1:a"},
+		{"an edit by id shows", one + "bob messages @5 = 1 1:a; ann edit @5 1 b =; bob page ann", " = 1 1*:b", " = 1 1:a"},
+		{"an edit by an id that nothing explains", one + "ann edit @5 1 b =; bob page ann", " = 1 1*:b", " = 1 1*:c"},
+		{"an unanswered edit stays", one + "ann edit bob 1 b; bob page ann = 1 1*:b; bob page ann", " = 1 1*:b", " = 1 1:a"},
+		{"a text is taken back", one + "ann unsend bob 1 =; bob page ann", " = 1 1*:", " = 1 1:a"},
+		{"taking back is final", one + "ann unsend bob 1 =; ann edit bob 1 b", " ! E_UNSENT", " ="},
+		{"a text goes only with its author", one + "x erase ", "ann 1; bob page ann = 1 1*:", "bob 2; bob page ann = 1 1*:"},
+
+		{"a notice takes a number", "ann topic #ops = 2; ann send #ops a", " = 3", " = 2"},
+		{"a rename may write a notice", "ann rename #ops = 2; ann rename #ops = 2; ann send #ops a", " = 3", " = 4"},
+		{"a room's page", "ann send #ops a = 2; bob messages @7", " = 2 1:created 2:a", " = 2 2:a"},
+		{"a post is stored once", "token-x send #ops a; token-x send #ops a = 2; token-x send #ops a = 2; ann send #ops b", " = 3", " = 4"},
+		{"an import appears whole", "x import-message @9 1 a =; x import-message @9 1 a =; x import-message @9 2 b =; " +
+			"x import-finish @9 =; x import-finish @9 =; bob messages @9", " = 2 1:a 2:b", " = 1 1:a"},
+	} {
+		for ending, want := range map[string]lin.Verdict{c.right: lin.Pass, c.wrong: lin.Illegal} {
+			if r := Check(script(c.history+ending), Options{Whole: true}); r.Verdict != want {
+				t.Errorf("%s: %s%s: want %v, got %v", c.name, c.history, ending, want, r)
+			}
+		}
+	}
+}
+
+// What cannot be decided is no pass, and accuses nobody.
+func TestUnknownVerdicts(t *testing.T) {
+	cut, empty := script(""), &lin.History{}
+	cut.Events = cut.Events[:len(cut.Events)-1]
+	empty.End(1)
+	for rule, r := range map[string]Report{
+		lin.RuleBudget:  Check(script("ann send bob a = 1; ann send bob b = 2; ann send bob c = 2"), Options{Budget: 2}),
+		lin.RulePart:    Check(script("cat login cat = 9"), Options{}),
+		lin.RuleEnd:     Check(cut, Options{}),
+		lin.RuleVacuous: Check(empty, Options{}),
+	} {
+		if r.Verdict != lin.Unknown || r.Findings[0].Rule != rule || r.Counts.SendsChecked != 0 {
+			t.Errorf("want %q, got %v", rule, r)
+		}
+	}
+}
+
+// Calls that are closer than the clocks' skew are concurrent.
+func TestSkew(t *testing.T) {
+	h := script("ann send bob a = 1; bob page ann = 0")
+	for skew, want := range []lin.Verdict{lin.Illegal, lin.Pass} {
+		if h.Meta.Skew = uint64(skew); Check(h, Options{}).Verdict != want {
+			t.Errorf("with a skew of %d: want %v", skew, want)
+		}
+	}
+}
+
+// What people wrote stays text in the picture.
+func TestPictureHasNoMarkup(t *testing.T) {
+	for _, ending := range []string{"1", "2"} {
+		var page strings.Builder
+		err := Check(script("<i> signup <i> = 3; ann send bob </script><i> = "+ending), Options{}).HTML(&page)
+		if text := page.String(); err != nil || !strings.Contains(text, "‹/script›‹i›") || strings.Contains(text, "<i>") || strings.Contains(text, `\u003ci`) {
+			t.Errorf("the text is missing or is markup: %v", err)
+		}
+	}
+}
+
+// The search, which leaves out optional operations that no answer needs, agrees with trying every subset in every order.
+func TestSearchAgreesWithBruteForce(t *testing.T) {
+	tier.Again(t, "sweeps")
+	verdicts := map[bool]int{}
+	for seed := range uint64(tier.Size(5_000, 500_000)) {
+		p := randomPartition(rand.New(rand.NewPCG(seed, 0)))
+		result, _ := p.search(DefaultBudget)
+		want := hasOrder(state{}, p.entries)
+		if verdicts[want]++; want != (result == porcupine.Ok) {
+			t.Fatalf("seed %d: the search says %v to %v", seed, result, p.entries)
+		}
+		if !want {
+			if _, calls := p.explain(); p.entries[calls[0]].optional {
+				t.Fatalf("seed %d: an optional operation is blamed", seed)
+			}
+		}
+	}
+	if min(verdicts[true], verdicts[false]) < 500 {
+		t.Errorf("too few of one verdict: %v", verdicts)
+	}
+}
+
+// randomPartition has operations that happened in a row, with times that may contradict that.
+func randomPartition(r *rand.Rand) *partition {
+	p := (&partitions{byObject: map[object]*partition{}, end: 100}).of(object{room: 1})
+	var texts []message
+	for i := range int64(7) {
+		m := message{number: uint64(len(texts) + 1), text: fmt.Sprint(r.IntN(2))}
+		optional, op := r.IntN(2) == 0, operation{kind: send + kind(r.IntN(3))}
+		switch happens := !optional || r.IntN(3) > 0; {
+		case op.kind == read:
+			op.number, op.after, optional = uint64(len(texts)), r.Uint64N(m.number), false
+			op.messages = slices.Clone(texts[op.after:])
+		case op.kind == edit && len(texts) > 0:
+			m = message{number: 1 + r.Uint64N(m.number-1), text: m.text[r.IntN(2):], edited: true}
+			if op.number, op.messages = m.number, []message{m}; happens {
+				texts[m.number-1] = m
+			}
+		default:
+			if op = (operation{kind: send, number: m.number, messages: []message{m}, unanswered: optional}); happens {
+				texts = append(texts, m)
+			}
+		}
+		from := 2*i + r.Int64N(8)
+		p.add(&call{Event: lin.Event{ID: uint64(i)}, from: from, to: from + r.Int64N(5)}, op, optional)
+	}
+	return p
+}
+
+func hasOrder(s state, left []*entry) bool {
+	for i, e := range left {
+		tooEarly := slices.ContainsFunc(left, func(other *entry) bool { return !other.optional && other.call.to < e.call.from })
+		if ok, next := s.step(&e.operation); ok && !tooEarly && hasOrder(next, slices.Concat(left[:i], left[i+1:])) {
+			return true
+		}
+	}
+	return !slices.ContainsFunc(left, func(e *entry) bool { return !e.optional })
+}

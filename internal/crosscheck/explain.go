@@ -1,0 +1,178 @@
+package crosscheck
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/anishathalye/porcupine"
+)
+
+// explain says how far the longest order of a failed partition gets, and which answer does not fit behind it.
+func (p *partition) explain() (text string, calls []uint64) {
+	ops, model := p.history(), newModel()
+	_, info := porcupine.CheckOperationsVerbose(model, ops, 0) // the same search has ended within the budget
+	longest := slices.MaxFunc(append(info.PartialLinearizations()[0], nil), func(a, b []int) int {
+		return cmp.Or(len(a)-len(b), slices.Compare(a, b))
+	})
+	s, placed := state{}, make([]bool, len(ops))
+	for _, i := range longest {
+		_, s = s.step(&ops[i].Input.(*entry).operation)
+		placed[i] = true
+	}
+	first := -1 // of the answers that are left
+	for i, o := range ops {
+		if !placed[i] && (first < 0 || o.Return < ops[first].Return) {
+			first = i
+		}
+	}
+	e := ops[first].Input.(*entry)
+	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, len(longest), s.describe(p.name != ""), e, s.difference(e)), []uint64{e.call.ID}
+}
+
+// difference names the first message of a page that is not as it should be.
+func (s state) difference(e *entry) string {
+	if e.kind != read || e.number != s.count {
+		return ""
+	}
+	want := map[uint64]message{}
+	for m := s.newest; m != nil; m = m.previous {
+		want[m.number] = s.current(m.message)
+	}
+	for _, m := range e.messages {
+		if w, exists := want[m.number]; exists && !m.matches(w) {
+			return fmt.Sprintf(": number %d is %v instead of %v", m.number, m, w)
+		}
+	}
+	return ": a message is missing or out of place"
+}
+
+func (s state) describe(isName bool) string {
+	switch {
+	case s.holder == somebody:
+		return "it is taken"
+	case s.holder != nobody:
+		return fmt.Sprintf("it belongs to account %d", s.holder)
+	case s.count > 0:
+		return fmt.Sprintf("its last message is number %d, %v", s.count, s.current(s.newest.message))
+	case isName:
+		return "it is free"
+	}
+	return "it is empty"
+}
+
+func (o object) String() string {
+	switch {
+	case o.room != 0:
+		return fmt.Sprintf("room %d", o.room)
+	case o.low != 0:
+		return fmt.Sprintf("the conversation of accounts %d and %d", o.low, o.high)
+	}
+	return "the name " + quote(o.name)
+}
+
+func (m message) String() string {
+	text := quote(m.text)
+	switch {
+	case m.edited && m.text == "":
+		text = "a message without text"
+	case m.edited:
+		text += " (edited)"
+	case m.anyText:
+		text = "a notice"
+	}
+	return text + uidText(" by", m.author)
+}
+
+func uidText(word string, uid uint64) string {
+	if uid == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s account %d", word, uid)
+}
+
+func (e *entry) String() string {
+	text := fmt.Sprintf("call %d of %.12s ", e.call.ID, strings.Trim(quote(e.call.Dev), `"`))
+	if e.optional {
+		text += "perhaps "
+	}
+	return text + e.deed()
+}
+
+func (o *operation) deed() string {
+	switch {
+	case o.kind == signUp:
+		return "signs up" + uidText(" as", o.uid)
+	case o.kind == findTaken:
+		return "finds the name taken" + uidText(" by", o.uid)
+	case o.kind == findFree:
+		return "finds no such account"
+	case o.kind == deleteAccount, o.kind == eraseAccount:
+		return "deletes" + cmp.Or(uidText("", o.uid), " the account")
+	case o.kind == send && o.unanswered:
+		return fmt.Sprintf("sends %v", o.messages[0])
+	case o.kind == send:
+		return fmt.Sprintf("gets number %d for %v", o.number, o.messages[len(o.messages)-1])
+	case o.kind == edit && o.messages[0].text == "":
+		return fmt.Sprintf("takes back number %d", o.number)
+	case o.kind == edit:
+		return fmt.Sprintf("changes number %d to %s", o.number, quote(o.messages[0].text))
+	}
+	return fmt.Sprintf("reads %d messages, and that the last is number %d", len(o.messages), o.number)
+}
+
+// quote shortens what somebody has written, and spells out the characters that cannot be printed.
+func quote(text string) string { return fmt.Sprintf("%.40q", text) }
+
+// mostDrawn is how many operations a picture has at most, unless its first failed object has more. Browsers are slow with more.
+const mostDrawn = 2000
+
+// HTML writes Porcupine's picture as a page that needs no other file. It shows the objects that failed, or else those that passed.
+func (r Report) HTML(w io.Writer) error {
+	list := r.failed
+	if len(list) == 0 {
+		list = r.passed
+	}
+	var histories [][]porcupine.Operation
+	drawn, lanes := 0, 0
+	for _, p := range list {
+		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || drawn == 0 && len(r.failed) > 0) {
+			histories, drawn, lanes = append(histories, ops), drawn+len(ops), lanes+assignLanes(ops, lanes)
+		}
+	}
+	// Porcupine's page shows descriptions both as text and as HTML, so escapes would not do.
+	plain := strings.NewReplacer("<", "‹", ">", "›", "&", "＆").Replace
+	model := newModel()
+	model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return histories }
+	model.DescribeOperation = func(input, _ any) string {
+		if e, is := input.(*entry); is {
+			return plain(e.String())
+		}
+		return "the history ends"
+	}
+	model.DescribeOperationMetadata = func(p any) string { return plain(fmt.Sprint(p)) }
+	model.DescribeState = func(from any) string {
+		if s, running := from.(state); running {
+			return plain(s.describe(false))
+		}
+		return "what comes now never took effect"
+	}
+	_, info := porcupine.CheckOperationsVerbose(model, nil, 0)
+	return porcupine.Visualize(model, info, w)
+}
+
+// assignLanes puts operations that overlap into different rows of the picture, from row first on. It returns how many rows that takes.
+func assignLanes(ops []porcupine.Operation, first int) int {
+	var busyUntil []int64
+	for i := range ops {
+		o := &ops[i]
+		lane := slices.IndexFunc(busyUntil, func(t int64) bool { return t < o.Call })
+		if lane < 0 {
+			lane, busyUntil = len(busyUntil), append(busyUntil, 0)
+		}
+		o.ClientId, o.Metadata, busyUntil[lane] = first+lane, o.Output, o.Return
+	}
+	return len(busyUntil)
+}

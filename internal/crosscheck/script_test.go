@@ -1,0 +1,103 @@
+package crosscheck
+
+import (
+	"strconv"
+	"strings"
+
+	lin "parley/linearizability"
+)
+
+// prelude begins each script. A device has the name of its account.
+const prelude = "ann signup ann = 1; bob signup bob = 2; ann create #ops = 1;"
+
+// script makes a history of calls that are separated by semicolons:
+//
+//	ann send bob hi = 1        is answered with a number, or a uid
+//	bob page ann = 2 1:hi 2*:ho  says that the last number is 2, and shows two messages by ann. A star marks an edit
+//	cat signup ann ! E_NAME_TAKEN
+//	ann send bob hi            has no answer, unless "ann = 1" follows, or "ann fails"
+//
+// The conversation of ann and bob has the id 5, and #ops the id 7. Calls can use these as "@5" and "@7".
+func script(text string) *lin.History {
+	h := &lin.History{}
+	add := func(e lin.Event) {
+		e.T = uint64(len(h.Events) + 1)
+		h.Events = append(h.Events, e)
+	}
+	open := map[string]lin.Event{}
+	for line := range strings.SplitSeq(prelude+text, ";") {
+		line, code, refused := strings.Cut(line, " ! ")
+		line, result, answered := strings.Cut(line, " =")
+		words := append(strings.Fields(line), "", "", "", "")
+		device := words[0]
+		if words[1] == "fails" {
+			add(lin.Event{E: lin.Fail, ID: open[device].ID})
+		} else if words[1] != "" {
+			e := scriptCall(words[1], words[2], words[3], words[4])
+			e.E, e.ID, e.Dev = lin.Inv, uint64(len(h.Events)+1), device
+			open[device] = e
+			add(e)
+		}
+		if refused {
+			add(lin.Event{E: lin.Err, ID: open[device].ID, Code: code})
+		} else if answered {
+			add(scriptAnswer(open[device], strings.Fields(result)))
+		}
+	}
+	h.End(uint64(len(h.Events) + 1))
+	return h
+}
+
+func number(word string) uint64 {
+	n, _ := strconv.ParseUint(strings.Trim(word, "@*"), 10, 64)
+	return n
+}
+
+func scriptCall(verb, name, a, b string) lin.Event {
+	e := lin.Event{Op: lin.OpRoom, Kind: verb, To: name, Body: a, Limit: 3}
+	switch {
+	case verb == "signup", verb == "login", verb == "delete":
+		return lin.Event{Op: lin.Op(verb), Name: name}
+	case verb == "erase", verb == "set":
+		return lin.Event{Op: lin.OpAdmin, Kind: verb, Name: name, UID: number(a)}
+	case verb == "import-message", verb == "import-finish":
+		return lin.Event{Op: lin.OpAdmin, Kind: verb, Room: number(name), Seq: number(a), Body: b, UID: 1}
+	case verb == "page":
+		return lin.Event{Op: lin.OpHistory, Conv: []uint64{1, 2}, After: number(a), Limit: 3}
+	case verb == "send" && name[0] != '#':
+		e.Op, e.Kind = lin.OpSend, ""
+	case verb == "edit", verb == "unsend":
+		e.Seq, e.Body = number(a), b
+	}
+	if name[0] == '@' {
+		e.To, e.Room = "", number(name)
+	}
+	return e
+}
+
+func scriptAnswer(call lin.Event, words []string) lin.Event {
+	e := lin.Event{E: lin.OK, ID: call.ID, Room: call.Room}
+	switch {
+	case call.Op == lin.OpSend:
+		e.Conv = []uint64{1, 2}
+	case call.To == "#ops":
+		e.Room = 7
+	case call.To != "":
+		e.Room = 5
+	}
+	switch {
+	case len(words) == 0:
+		return e
+	case call.Op == lin.OpSignup, call.Op == lin.OpLogin:
+		e.UID = number(words[0])
+	case call.IsRead():
+		e.Last = number(words[0])
+	default:
+		e.Seq = number(words[0])
+	}
+	for _, word := range words[1:] {
+		n, text, _ := strings.Cut(word, ":")
+		e.Rows = append(e.Rows, lin.Row{Seq: number(n), From: 1, Body: text, Edited: strings.HasSuffix(n, "*")})
+	}
+	return e
+}

@@ -1,0 +1,28 @@
+package world
+
+import (
+	"slices"
+	"strings"
+
+	"parley/internal/crosscheck"
+	lin "parley/linearizability"
+	"parley/sim/internal/check"
+)
+
+// porcupineBudget is in steps, for each name and conversation. The few searches that need more mostly need far more.
+const porcupineBudget = 300_000
+
+// askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and fails no world.
+func (w *World) askPorcupine(h *lin.History) {
+	if w.failure != nil || slices.Contains(w.without, check.Porcupine) {
+		return
+	}
+	w.Checks.Looked(check.Porcupine)
+	report := crosscheck.Check(h, crosscheck.Options{Budget: porcupineBudget, Whole: true})
+	w.stats.Porcupine = report.Counts
+	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
+		f := report.Findings[i]
+		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text)) // a card cuts long lines
+		w.failure.Rule = f.Rule
+	}
+}
