@@ -100,7 +100,7 @@ func (w *World) namedIn(checker, text string) (s chatmodel.Subjects) {
 	for i := 1; i < len(words); i++ {
 		n, _ := strconv.ParseUint(words[i], 10, 64)
 		f, v := m.File(chat.FileID(n)), m.Conversation(chat.ConversationID(n))
-		switch label := strings.ToLower(words[i-1]); {
+		switch label := chat.Key(words[i-1]); {
 		case f != nil && slices.Contains([]string{"file", "files", "id"}, label):
 			s.Files = append(s.Files, f)
 		case v != nil && (label == "conversation" || label == "id" || strings.Contains(text, " ("+words[i]+")")):
@@ -113,7 +113,7 @@ func (w *World) namedIn(checker, text string) (s chatmodel.Subjects) {
 	}
 	for _, known := range w.Checks.Ledger.All {
 		d := m.EverDevice(chat.DeviceID(known.ID))
-		if d != nil && strings.Contains(strings.ToLower(checker+text), "notif") && (slices.Contains(words, describe.Device(known.ID)) || slices.Contains(words, d.Label())) {
+		if d != nil && strings.Contains(chat.Key(checker+text), "notif") && (slices.Contains(words, describe.Device(known.ID)) || slices.Contains(words, d.Label())) {
 			s.Subscribers = append(s.Subscribers, d)
 		}
 	}

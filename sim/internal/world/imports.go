@@ -3,7 +3,6 @@ package world
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -223,7 +222,7 @@ func (im *importer) translate(places ...chat.UID) (uids []chat.UID) {
 // importPerson ties a person to the living account of that name, if there is one.
 func (im *importer) importPerson(place int) {
 	cmd := im.ws.People[place-1]
-	if i := slices.IndexFunc(im.site.Living, func(a chat.Account) bool { return strings.EqualFold(a.Name, cmd.Name) }); i >= 0 && cmd.Role.Lives() {
+	if i := slices.IndexFunc(im.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(cmd.Name) }); i >= 0 && cmd.Role.Lives() {
 		cmd.Existing = im.site.Living[i].UID
 	}
 	im.operate(cmd, func(r chat.Result) { im.uids[place] = r.UID }, nil)
