@@ -73,8 +73,10 @@ func (sub *Subscription) waits() bool { return slices.ContainsFunc(sub.Alerts(No
 // WaitingAlerts lists the account's alerts that have not ended, and that some subscription is not through with.
 func (a *Account) WaitingAlerts() (longest []*Alert) {
 	for _, d := range a.Devices {
-		if sub := d.Subscription(Now); sub != nil && len(sub.Alerts(Now)) > len(longest) {
-			longest = sub.Alerts(Now)
+		if sub := d.Subscription(Now); sub != nil {
+			if alerts := sub.Alerts(Now); len(alerts) > len(longest) {
+				longest = alerts
+			}
 		}
 	}
 	return filter(longest, func(alert *Alert) bool { return alert.until == 0 })

@@ -178,7 +178,7 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	d := s.Disk
 	for i, rows := range [][]row.Row{d.AllRows(), d.Freed.Rows} {
 		for _, r := range rows {
-			if at := slices.IndexFunc(r.Values, func(v row.Value) bool { return erased[v.Str] }); at >= 0 {
+			if at := slices.IndexFunc(r.Values, func(v row.Value) bool { return len(v.Str) >= shortestSearched && erased[v.Str] }); at >= 0 {
 				return fmt.Sprintf("%s\nit is %q, in the table %s", [...]string{"a row", "a freed row"}[i], r.Values[at].Str, r.Table.Name)
 			}
 		}

@@ -130,9 +130,16 @@ func (i *Image) Hole() (at raft.Index) {
 	return at
 }
 
+// LogIsReadable says that all entries are as they were written.
+func (d *Disk) LogIsReadable() bool {
+	return !slices.ContainsFunc(d.Scars, func(s Scar) bool {
+		return d.Compact.Index < s.Index && s.Index <= d.Compact.Index+raft.Index(len(d.Log))
+	})
+}
+
 // Readable are the entries that are as they were written.
 func (d *Disk) Readable() []raft.Entry {
-	if !slices.ContainsFunc(d.Scars, func(s Scar) bool { return s.Index != 0 }) {
+	if d.LogIsReadable() {
 		return slices.Clone(d.Log)
 	}
 	var list []raft.Entry

@@ -135,7 +135,7 @@ func (d *Disk) Reopen() error {
 // look is what a store finds that reads all it holds.
 func (d *Disk) look() replica.Look {
 	switch why := d.RowDamage(); {
-	case len(d.Readable()) != len(d.Log):
+	case !d.LogIsReadable():
 		return replica.Look{Verdict: replica.EntryDamaged, Why: "entries do not have the sums that they were written with"}
 	case why != "":
 		return replica.Look{Verdict: replica.StateDamaged, Why: why}
@@ -358,26 +358,28 @@ func rangeable(t *row.Table) error {
 // Scan reads the rows of a range.
 func (d *Disk) Scan(r row.Range) ([]row.Row, error) {
 	list := d.table(r.Table)
-	ends := [2][]row.Value{{{Int: r.From}}, {{Int: r.To}}}
-	if r.Table.Key == 2 {
-		for i := range ends {
-			ends[i] = append([]row.Value{{Int: r.Eq}}, ends[i]...)
-		}
-	}
-	walk := list.from(ends[0])
-	if r.Desc {
-		walk = list.back(ends[1])
+	from, to := []row.Value{{Int: r.Eq}, {Int: r.From}}, []row.Value{{Int: r.Eq}, {Int: r.To}}
+	if r.Table.Key != 2 {
+		from, to = from[1:], to[1:]
 	}
 	var found []row.Row
-	for v := range walk {
-		if list.compare(v, ends[0]) < 0 || list.compare(v, ends[1]) > 0 || r.Limit > 0 && len(found) == r.Limit {
-			break
+	var err error
+	take := func(v row.Row) bool {
+		if list.compare(v, from) < 0 || list.compare(v, to) > 0 || r.Limit > 0 && len(found) == r.Limit {
+			return false
 		}
-		if err := d.verify(v); err != nil {
-			return nil, err
-		}
+		err = d.verify(v)
 		v.Values = slices.Clone(v.Values)
 		found = append(found, v)
+		return err == nil
+	}
+	if r.Desc { // called directly, so that nothing goes to the heap
+		list.back(to)(take)
+	} else {
+		list.from(from)(take)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return found, nil
 }

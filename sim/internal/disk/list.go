@@ -7,9 +7,10 @@ import (
 )
 
 // AllRows returns the rows of all tables as they stand, damaged or not. They are not to be changed.
-func (d *Disk) AllRows() (all []row.Row) {
+func (d *Disk) AllRows() []row.Row {
+	var runs [][]row.Row
 	for _, t := range d.Tables {
-		all = slices.AppendSeq(all, d.table(t).all())
+		runs = append(runs, d.table(t).runs...)
 	}
-	return all
+	return slices.Concat(runs...)
 }

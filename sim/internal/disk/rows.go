@@ -51,8 +51,23 @@ func (l *rows) find(values []row.Value) (row.Row, bool) {
 	return row.Row{}, false
 }
 
+// put inserts a row, or replaces the one with its key.
+func (l *rows) put(r row.Row) (old row.Row, replaced bool) {
+	run, i := l.seek(r.Key())
+	if run < len(l.runs) && l.compare(l.runs[run][i], r.Key()) == 0 {
+		old, l.runs[run][i] = l.runs[run][i], r
+		return old, true
+	}
+	l.insertAt(run, i, r)
+	return old, false
+}
+
 func (l *rows) insert(r row.Row) {
 	run, i := l.seek(r.Key())
+	l.insertAt(run, i, r)
+}
+
+func (l *rows) insertAt(run, i int, r row.Row) {
 	if run == len(l.runs) {
 		if run == 0 || len(l.runs[run-1]) >= longestRun {
 			l.runs = append(l.runs, []row.Row{r})

@@ -231,15 +231,13 @@ func (d *Disk) find(r row.Row) (row.Row, bool) {
 // Put writes a row, and its share of the digest. The undo may be nil.
 func (d *Disk) Put(r row.Row, u *undo) {
 	r.Values = slices.Clone(r.Values)
-	if old, ok := d.find(r); ok {
+	if old, replaced := d.table(r.Table).put(r); replaced {
 		d.Digest.Remove(old)
-		d.table(r.Table).remove(old)
 		u.add(func() { d.Put(old, nil) })
 	} else {
 		u.add(func() { d.Remove(r, nil) })
 	}
 	d.Digest.Add(r)
-	d.table(r.Table).insert(r)
 }
 
 // Remove takes a row away, and its share of the digest. The undo may be nil.

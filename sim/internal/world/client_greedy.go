@@ -50,7 +50,8 @@ func (g *greedy) ask() {
 		if n := uint64(len(g.who.Conversations)); n > 0 && g.asked%2 == 0 {
 			in.Query = replica.History{Members: g.who.Conversations[g.asked/2%n], Latest: true, Limit: 50}
 		}
-		g.t.toServer(func() replica.Input { return replica.Calls{List: []replica.Call{in}} })
+		list := []replica.Call{in}
+		g.t.toServer(func() replica.Input { return replica.Calls{List: list} })
 	}
 	g.w.After(greedyEvery, "greedy", uint64(g.who.Number), g.ask)
 }

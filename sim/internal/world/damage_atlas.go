@@ -146,7 +146,7 @@ func (a atlas) even(r row.Row) bool {
 // stoppedByDamage says that writes have stopped for the digest of a damaged disk, and the core has too few voices to outvote it.
 // A store that overwrites a lost row cannot take the old one out of its digest.
 func (a atlas) stoppedByDamage() bool {
-	if !a.w.damagedDigest {
+	if !a.w.damagedDigest || !slices.ContainsFunc(a.w.Servers, a.stopsWrites) {
 		return false
 	}
 	core, originals, stopped := a.w.voting(a.w.core()), 0, false

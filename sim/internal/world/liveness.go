@@ -421,9 +421,10 @@ func (w *World) probe(length time.Duration) *Client {
 	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), user: user{Account: n, signup: true}}
 	kinds := []plan.OpKind{plan.DoSend, plan.DoSend, plan.DoList, plan.DoSend, plan.DoHistory}
 	r := w.dice.Roll(opPurpose, uint64(n)<<32)
-	for i := range int((length + min(w.living.limits.leader, 2*time.Minute)) / (5 * time.Millisecond)) {
-		c.script = append(c.script, plan.Op{ID: uint64(n)<<32 + uint64(i) + 1, Client: n, Kind: kinds[i%len(kinds)], To: r.UpTo(n + 1),
-			Rest: plan.Span(r.Between(0, 20*time.Millisecond))})
+	c.script = make([]plan.Op, (length+min(w.living.limits.leader, 2*time.Minute))/(5*time.Millisecond))
+	for i := range c.script {
+		c.script[i] = plan.Op{ID: uint64(n)<<32 + uint64(i) + 1, Client: n, Kind: kinds[i%len(kinds)], To: r.UpTo(n + 1),
+			Rest: plan.Span(r.Between(0, 20*time.Millisecond))}
 	}
 	w.Clients = append(w.Clients, c)
 	c.up = true

@@ -72,7 +72,7 @@ func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
 
 // core is the members that nothing is wrong with.
 func (w *World) core() []*Server {
-	var core []*Server
+	core := make([]*Server, 0, len(w.Servers))
 	for _, s := range w.members() {
 		if !w.exiles.holds(s.ID) {
 			core = append(core, s)

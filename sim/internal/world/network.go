@@ -139,17 +139,41 @@ func (w *World) carry(d time.Duration, l *link, p *packet) {
 		l.trouble(w.now + d)
 	}
 	p.copied = true
-	c := *p
+	c := w.newDelivery()
+	c.packet, c.link = *p, l
 	c.msg, c.moves = w.copy(p.msg), l.moves
 	w.tape.sent(c.msg, c.id, c.which, d)
-	w.After(d, "packet", uint64(l.to), func() { w.arrive(l, &c) })
+	w.After(d, "packet", uint64(l.to), c.do)
+}
+
+// A delivery is the event in which a packet arrives. No event is more frequent, so each is used again.
+type delivery struct {
+	packet
+	link *link
+	do   func()
+}
+
+func (w *World) newDelivery() *delivery {
+	if last := len(w.deliveries) - 1; last >= 0 {
+		c := w.deliveries[last]
+		w.deliveries = w.deliveries[:last]
+		return c
+	}
+	c := new(delivery)
+	c.do = func() {
+		w.arrive(c.link, &c.packet)
+		w.deliveries = append(w.deliveries, c)
+	}
+	return c
 }
 
 func (w *World) arrive(l *link, p *packet) {
 	if further := l.moves - p.moves; further > 0 {
 		p.moves = l.moves
 		l.trouble(w.now + time.Duration(further)*farOff)
-		w.After(time.Duration(further)*farOff, "packet", uint64(l.to), func() { w.arrive(l, p) })
+		c := w.newDelivery()
+		c.packet, c.link = *p, l
+		w.After(time.Duration(further)*farOff, "packet", uint64(l.to), c.do)
 		return
 	}
 	s := w.server(l.to)

@@ -34,6 +34,7 @@ type Server struct {
 	inbox     []replica.Input // what arrived during a pause
 	clock     clock
 	wall      wall
+	deadline  time.Duration // of the machine, after its last step
 	tickAt    time.Duration // local time of the deadline event that counts
 	ticks     uint64        // its generation
 	steps     uint64        // in all its lives
@@ -221,7 +222,7 @@ func (s *Server) step(in replica.Input) {
 	w.acting = s
 	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
 	w.acting = nil
-	s.Status = s.Machine.Status()
+	s.Status, s.deadline = s.Machine.Status(), s.Machine.Deadline()
 	w.trace.step(s)
 	w.tape.stepped(s, in, step.Was, applied)
 	s.noteInstalls(applied)
@@ -334,7 +335,7 @@ func ofPeer(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 const noTick = time.Duration(-1)
 
 func (s *Server) schedule() {
-	d := s.Machine.Deadline()
+	d := s.deadline
 	if d == s.tickAt {
 		return
 	}

@@ -288,7 +288,7 @@ func (s *Server) stopFor(why string) {
 	if s.upgradeIfTooOld() {
 		return
 	}
-	if s.Disk.RowDamage() == "" && len(s.Disk.Readable()) == len(s.Disk.Log) {
+	if s.Disk.RowDamage() == "" && s.Disk.LogIsReadable() {
 		s.halt(why)
 		return
 	}

@@ -44,12 +44,13 @@ func (s *Server) drawLife() {
 }
 
 func (s *Server) knows(peer raft.ID) *sighting {
+	if k := s.known[peer]; k != nil {
+		return k
+	}
 	if s.known == nil {
 		s.known = known{}
 	}
-	if s.known[peer] == nil {
-		s.known[peer] = &sighting{}
-	}
+	s.known[peer] = &sighting{}
 	return s.known[peer]
 }
 

@@ -30,7 +30,7 @@ func (t *trace) event(at time.Duration, name string, who uint64) {
 func (t *trace) step(s *Server) {
 	st, o := &s.Status, &s.Out
 	t.add(uint64(st.Applied)<<32|uint64(st.Raft.Commit), uint64(st.Raft.Role.Term)<<8|uint64(st.Raft.Role.Kind),
-		uint64(s.Machine.Deadline()))
+		uint64(s.deadline))
 	// What there is nothing of needs no word: the counts tell.
 	t.add(uint64(len(o.Sends))<<48|uint64(len(o.Replies))<<32|uint64(len(o.Pushes))<<16|uint64(len(o.Closings)),
 		uint64(len(o.Attached))<<48|uint64(len(o.Fetches))<<32|uint64(len(o.Exports))<<16|uint64(len(o.Notes)),

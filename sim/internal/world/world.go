@@ -53,6 +53,8 @@ type World struct {
 	links   links
 	streams streams
 
+	deliveries []*delivery // that are free
+
 	operators operators
 	files     worldFiles
 	push      pushServices
