@@ -234,7 +234,16 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 }
 
 // Unblanked finds a message whose rows still have a text or a reaction of an erased account, and are not about to be deleted; or nil.
-func (m *Model) Unblanked() *Message {
+// It needs the hot rows, because an unfinished import has copies of activities there.
+func (m *Model) Unblanked(hot []row.Row) *Message {
+	for _, r := range hot {
+		if r.Table.Name != "imported_thread" {
+			continue
+		}
+		if msg := m.MessageOf(uint64(r.Values[2].Int)); msg != nil && msg.unpruned != "" && msg.unpruned == r.Values[4].Str {
+			return msg
+		}
+	}
 	for _, v := range m.conversations {
 		for _, msg := range v.Messages[v.Erased(Now):] {
 			author := m.Account(msg.Author)

@@ -106,7 +106,7 @@ func (k *Checks) walked(at raft.Index) {
 		return
 	}
 	k.Looked(ofErasure)
-	if msg := k.Ledger.Model.Unblanked(); msg != nil {
+	if msg := k.Ledger.Model.Unblanked(k.Ledger.Chat.HotRows()); msg != nil {
 		k.fail(ofErasure, "the sweep ends, and a row still has a text or a reaction of an erased account\nit is message %d of conversation %d, from entry %d; entry %d ends the sweep",
 			msg.Seq, msg.Conversation, msg.Index, at)
 	}

@@ -70,6 +70,7 @@ type job struct {
 	start    move          // also comes again in the middle, for the same target and for another
 	settings []move        // change what governs the job
 	others   []move        // change what it works on
+	rival    move          // changes what the leader's next entry for it is about; may be nil
 	pause    time.Duration // the longest between two stages, if that is more than a moment
 }
 
@@ -120,6 +121,9 @@ func (c *team) run(j *job) {
 	c.resetSettings()
 	c.rooms = [2]*chatmodel.Conversation{}
 	t, ok := c.start(j)
+	if ok && j.rival != nil {
+		c.race(j, t)
+	}
 	for i := 0; ok && i < interferences && !c.cluster.Over(); i++ {
 		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.crowd, 1, 1, 4))) || c.oneIn(3) { // it may wait for a timer
 			c.interfere(j, t)
@@ -198,6 +202,23 @@ func (c *team) interfere(j *job, t target) {
 	}
 	c.cluster.Watch(j.work)
 	c.commit()
+}
+
+// race keeps the rival's commands uncommitted through the first steps of a job. So the leader decides each step without them, and its
+// entry is applied behind them.
+func (c *team) race(j *job, t target) {
+	pause := cmp.Or(j.pause, 20*time.Millisecond)
+	for range pick(c.crowd, 0, 4, 8) {
+		if !c.cluster.Held(pause) {
+			j.start(c, c.someTarget())
+			c.commit()
+		}
+		j.rival(c, t)
+		c.propose()
+		c.cluster.DelayCommits(pause)
+		c.cluster.Watch(j.work)
+		c.commit()
+	}
 }
 
 // someMove is mostly one of the job's own. The others keep its lists from deciding what can matter.

@@ -26,17 +26,17 @@ func jobs() []job {
 	)
 	return []job{
 		{name: upgradeJob, work: Reads | Purges, prepare: c.fillRooms, start: c.upgrade, settings: keeping, others: erasing},
-		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount, settings: keeping, others: erasing},
+		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount, rival: c.reactToAll, settings: keeping, others: erasing},
 		{name: "the deletion of a room", work: Reads, prepare: c.fillRooms, start: c.deleteRoom, settings: keeping, others: erasing},
-		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention, settings: keeping, others: erasing},
+		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention, rival: c.setRetention, settings: keeping, others: erasing},
 		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settings: keeping, others: erasing, pause: 400 * time.Millisecond},
-		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, settings: storing, others: sharing},
-		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, settings: storing, others: sharing},
+		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, rival: c.setBucket, settings: storing, others: sharing},
+		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, rival: c.unshare, settings: storing, others: sharing},
 		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settings: storing, others: sharing, pause: time.Second},
 		{name: "a download", work: Copies, prepare: c.storeFiles, start: c.download, settings: storing, others: sharing},
 		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settings: notifying, pause: 1500 * time.Millisecond,
-			others: []move{c.subscribe, c.subscribe, c.subscribe, c.dismiss, c.dismiss, c.dismiss, c.deleteRoom, c.lockOut, c.reshapeRoom}},
-		{name: "an import", work: Forwards | Copies, start: c.importWorkspace, others: []move{c.meetImport, c.eraseAccount, c.eraseAccount, c.lockOut},
+			rival: c.renew, others: []move{c.subscribe, c.subscribe, c.subscribe, c.dismiss, c.dismiss, c.dismiss, c.deleteRoom, c.lockOut, c.reshapeRoom}},
+		{name: "an import", work: Forwards | Copies, start: c.importWorkspace, others: []move{c.meetImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
 			settings: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
 		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settings: writing,
 			others: []move{c.changeToken, c.changeToken, c.addPrograms, c.reshapeRoom, c.deleteRoom, c.lockOut}},
@@ -307,6 +307,16 @@ func (c *team) subscribe(t target) {
 	}
 }
 
+// renew gives everybody a new endpoint that nobody else has, and a message to be told of.
+func (c *team) renew(t target) {
+	for _, name := range c.names {
+		sub := c.cluster.Subscription()
+		sub.Endpoint += fmt.Sprint("?", c.next())
+		c.do(name, sub)
+	}
+	c.alert(t)
+}
+
 func (c *team) alert(t target) {
 	c.do(c.names[0], chat.Send{To: t.room.Name, Body: c.longText() + " @channel"})
 	if c.do(c.somebody(), chat.Send{To: t.person, Body: c.longText()}); c.oneIn(4) {
@@ -360,6 +370,18 @@ func (c *team) meetImport(t target) {
 		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}})
 	} else {
 		pick(c.crowd, c.deleteRoom, c.shortenRetention, c.read)(t)
+	}
+}
+
+// eraseImported erases the last author of each unfinished conversation.
+func (c *team) eraseImported(target) {
+	for _, v := range c.model.Conversations() {
+		if !v.Importing(chatmodel.Now) || len(v.Messages) == 0 {
+			continue
+		}
+		if a := c.model.Account(v.Messages[len(v.Messages)-1].Author); a != nil {
+			c.asOperator(chat.EraseUser{Name: a.Name, UID: a.UID})
+		}
 	}
 }
 

@@ -211,8 +211,8 @@ func (w *World) pushAnswer(n *replica.Notification) (replica.NotificationDone, t
 			return replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}, after
 		}
 	}
-	switch {
-	case slices.Contains(w.push.forgotten, n.Endpoint):
+	switch address, _, _ := strings.Cut(n.Endpoint, "?"); {
+	case slices.Contains(w.push.forgotten, address):
 		return replica.NotificationDone{Outcome: replica.Gone, Why: "410"}, after
 	case strings.HasSuffix(n.Endpoint, "-small") && !n.Short:
 		return replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}, after
