@@ -18,9 +18,10 @@ func (p *partition) explain() (text string, calls []uint64) {
 		return cmp.Or(len(a)-len(b), slices.Compare(a, b))
 	})
 	s, placed := state{}, make([]bool, len(ops))
+	states := []state{s}
 	for _, i := range longest {
 		_, s = s.step(&ops[i].Input.(*entry).operation)
-		placed[i] = true
+		placed[i], states = true, append(states, s)
 	}
 	first := -1 // of the answers that are left
 	for i, o := range ops {
@@ -29,7 +30,14 @@ func (p *partition) explain() (text string, calls []uint64) {
 		}
 	}
 	e := ops[first].Input.(*entry)
-	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, len(longest), s.describe(p.name != ""), e, s.difference(e)), []uint64{e.call.ID}
+	after := len(longest)
+	if e.kind == read && !slices.ContainsFunc(states, func(s state) bool { return s.shows(&e.operation) }) { // it is wrong, and not only late
+		for after > 0 && states[after].count > e.number {
+			after--
+		}
+		s = states[after]
+	}
+	return fmt.Sprintf("%v: after %d operations %s, but %v%s", p, after, s.describe(p.name != ""), e, s.difference(e)), []uint64{e.call.ID}
 }
 
 // difference names the first message of a page that is not as it should be.
