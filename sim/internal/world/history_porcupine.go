@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/check"
 )
 
-// porcupineBudget is in steps, for each name and conversation. The few searches that need more mostly need far more.
+// porcupineBudget is in steps, for each name and conversation. It bounds the time that a world can spend on a search.
 const porcupineBudget = 300_000
 
 // askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and fails no world.
