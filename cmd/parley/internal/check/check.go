@@ -48,15 +48,15 @@ func New(a *app.App) *Checker {
 func (c *Checker) Flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order that the positions claim")
 	f.BoolVar(&c.options.Search, "search", false, "search for any order, without looking at positions")
-	f.BoolVar(&c.porcupine, "porcupine", false, "have only Porcupine check accounts and conversations, with a small model of its own")
+	f.BoolVar(&c.porcupine, "porcupine", false, fmt.Sprintf("have only Porcupine check names and conversations, with a small model of its own; "+
+		"it gets %d steps for each, unless a budget is given", crosscheck.DefaultBudget))
 	f.StringVar(&c.core.path, "core", "", "write a small history that still fails to the file `OUT`; for several files, OUT is a directory")
 	f.StringVar(&c.join, "join", "", "judge all files as one history, which is written to `OUT`")
 	f.DurationVar(&c.skew, "skew", time.Second, "by how much the clocks of joined recorders may have differed")
 	f.StringVar(&c.html.path, "html", "", "draw what was found as a web page in the file `OUT`; for several files, OUT is a directory")
 	f.DurationVar(&c.lease, "lease", 0, "how long the cluster's leases last, usually 30s; one that ends sooner is illegal (default: as the file says)")
 	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster allows `N` devices an account, usually 16 (default: as the file says)")
-	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("each method gives up after trying `N` states; the search gets 16 more for each operation (default %d). "+
-		"Porcupine gets N steps for each name and conversation (default %d)", lin.DefaultBudget, crosscheck.DefaultBudget))
+	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("each method gives up after trying `N` states; the search gets 16 more for each operation (default %d)", lin.DefaultBudget))
 }
 
 // Run judges the files. Its error has the exit code of the worst.
