@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
@@ -56,8 +57,7 @@ func TestWaitForAddress(t *testing.T) {
 // Behind NAT a server lacks its advertised address. init says so, serve waits until it is told to stop, and join keeps its token.
 func TestAdvertisedAddressIsNotOurs(t *testing.T) {
 	t.Parallel()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{t.TempDir()}, running: []*server{nil}}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{t.TempDir()}, running: []*proctest.Process{nil}}
 	_, port, _ := net.SplitHostPort(s.addresses[0])
 	outside := net.JoinHostPort(notOurs, port)
 	hint := "--advertise " + outside + " --listen :" + port

@@ -21,9 +21,9 @@ func TestADiskThatDoesNotAnswerIsTriedAgain(t *testing.T) {
 	}
 	s.start(0)
 	realnettest.Until(t, "a second try", func() bool {
-		return strings.Count(s.running[0].log.String(), "the server cannot read or write its data, and tries again") >= 2
+		return strings.Count(s.running[0].Log.String(), "the server cannot read or write its data, and tries again") >= 2
 	})
-	if log := s.running[0].log.String(); !strings.Contains(log, "seen.json: input/output error") {
+	if log := s.running[0].Log.String(); !strings.Contains(log, "seen.json: input/output error") {
 		t.Errorf("it does not say what failed:\n%s", log)
 	}
 	if err := os.Remove(unreadable); err != nil {

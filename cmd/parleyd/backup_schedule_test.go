@@ -70,7 +70,7 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	data := s.dirs[0]
 	serve := func(wd, awaited string, flags ...string) {
 		t.Helper()
-		if s.running[0].runs() {
+		if s.running[0].Running() {
 			s.signal(0, syscall.SIGTERM)
 			s.wait(0)
 		}

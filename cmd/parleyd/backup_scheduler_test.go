@@ -16,6 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -27,7 +28,7 @@ type nights struct {
 	home  *realnet.Home
 	dir   string
 	clock time.Time
-	said  logBuffer
+	said  proctest.Log
 	fails error // what the next attempts end with
 	tries int
 }

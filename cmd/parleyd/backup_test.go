@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -92,7 +93,7 @@ func follows(t *testing.T, dir, origin string, flags ...string) {
 // restored makes the directories of a cluster of a backup, and starts nothing.
 func restored(t *testing.T, file string, n int) *servers {
 	t.Helper()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*server, n)}
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*proctest.Process, n)}
 	root := t.TempDir()
 	var peers []string
 	for i, a := range s.addresses {
@@ -111,7 +112,6 @@ func restored(t *testing.T, file string, n int) *servers {
 			t.Fatalf("restore %s: %d %s", name(i), code, stderr)
 		}
 	}
-	t.Cleanup(s.close)
 	return s
 }
 

@@ -20,6 +20,7 @@ import (
 	"parley/cmd/internal/bucket"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -30,8 +31,7 @@ import (
 type seaweed struct {
 	t        *testing.T
 	dir, url string
-	cmd      *exec.Cmd
-	log      logBuffer
+	*proctest.Process
 }
 
 func newSeaweed(t *testing.T) *seaweed {
@@ -51,14 +51,7 @@ func newSeaweed(t *testing.T) *seaweed {
 		args, ports = append(args, "-"+flags[i]+"="+port), append(ports, port)
 	}
 	s.url = "http://127.0.0.1:" + ports[0] + "/chat"
-	s.cmd = s.command(args...)
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() {
-		if s.kill(); t.Failed() {
-			t.Logf("weed said:\n%s", s.log.tail())
-		}
 		for _, port := range ports { // no flag moves these sockets
 			left, _ := filepath.Glob("/tmp/seaweedfs-*-grpc-" + port + ".sock")
 			for _, socket := range left {
@@ -66,15 +59,14 @@ func newSeaweed(t *testing.T) *seaweed {
 			}
 		}
 	})
+	s.Process = proctest.Start(t, s.command(args...))
 	realnettest.Until(t, "SeaweedFS to listen", func() bool {
 		_, err := s.open("").List(t.Context(), "")
 		return err == nil || strings.Contains(err.Error(), "no such bucket")
 	})
 	create := s.command("shell", "-master=127.0.0.1:"+ports[2]+"."+ports[3])
 	create.Stdin = strings.NewReader("s3.bucket.create -name chat\n")
-	if err := create.Run(); err != nil {
-		t.Fatal(err)
-	}
+	proctest.Output(t, create)
 	for _, name := range []string{"ready", "also/in/folders"} { // version 4.18 takes 13 s for the second, nearly as long as a request may hang
 		realnettest.Until(t, "SeaweedFS to store", func() bool { return s.open("").Put(t.Context(), name, 1, strings.NewReader("x")) == nil })
 	}
@@ -83,14 +75,9 @@ func newSeaweed(t *testing.T) *seaweed {
 
 func (s *seaweed) command(args ...string) *exec.Cmd {
 	cmd := exec.Command("weed", args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = s.dir, []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}, &s.log, &s.log
+	cmd.Dir, cmd.Env = s.dir, []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
-}
-
-func (s *seaweed) kill() {
-	_ = s.cmd.Process.Kill() // it may have ended
-	_ = s.cmd.Wait()
 }
 
 func (s *seaweed) open(prefix string) *bucket.Bucket {
@@ -119,7 +106,7 @@ func (s *seaweed) has(prefix string, f sentFile) bool {
 type bucketUser struct {
 	*servers
 	person *realnet.Client
-	said   *logBuffer
+	said   *proctest.Log
 }
 
 type sentFile struct {
@@ -207,7 +194,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	tier.Nightly(t, "buckets")
 	tier.Tool(t, "weed")
 	s3 := newSeaweed(t)
-	u := &bucketUser{servers: found(t, 3, "--auth", "open", "--send-rate", "0"), said: new(logBuffer)}
+	u := &bucketUser{servers: found(t, 3, "--auth", "open", "--send-rate", "0"), said: new(proctest.Log)}
 	for i := range u.dirs {
 		u.serve(i)
 	}
@@ -259,8 +246,7 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("a cluster that is restored on a bare machine changes nothing in the bucket")
 	r := &bucketUser{servers: &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")},
-		running: make([]*server, 1)}, said: u.said}
-	t.Cleanup(r.close)
+		running: make([]*proctest.Process, 1)}, said: u.said}
 	filesBefore, backupsBefore := s3.objects("files"), s3.objects("backups")
 	r.runs(exitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.dirs[0], "--peers", "n1="+r.addresses[0])
 	giveCredentials(t, r.dirs[0], bucketSecret)
@@ -277,7 +263,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	u.downloads(unsent, later)
 
 	t.Log("once confirmed it takes the files over, but leaves its ancestor's backups")
-	u.close()
+	u.killAll()
 	r.runs(exitOK, "confirmed", "confirm-restore", "--yes", "--data", r.dirs[0])
 	realnettest.Until(t, "the bucket to follow", func() bool { return s3.has("files", own) && !s3.has("files", unsent) && !s3.has("files", later) })
 	r.kill(0)
@@ -290,7 +276,7 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("without the bucket uploads fail with the reason, and nothing else does")
 	cached := r.send(100)
-	s3.kill()
+	s3.Kill()
 	_, err := r.upload(100)
 	if refused, _ := errors.AsType[*client.FileError](err); refused == nil || refused.Code != "E_BUCKET" || !strings.Contains(refused.Why, "connection refused") {
 		t.Errorf("an upload ends with %v", err)
@@ -306,7 +292,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	_, _, _ = outcome(t, "backup", "create", file, "--data", r.dirs[0]) // it lacks the files that were evicted
 	all, err := os.ReadFile(file)
 	for _, server := range append(u.running, r.running...) {
-		all = append(all, server.log.String()...)
+		all = append(all, server.Log.String()...)
 	}
 	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(bucketSecret)) || bytes.Contains(all, []byte(bucketKey)) {
 		t.Errorf("the credentials were shown, or there is no backup: %v", err)

@@ -50,7 +50,7 @@ func TestCatchUp(t *testing.T) {
 
 	before := measure(t, talkers, func(answered int64) bool { return answered >= min(8000, int64(*missed)/10) })
 	realnettest.Until(t, "both others to cut their logs", func() bool {
-		cut := func(i int) bool { return strings.Contains(s.running[i%3].log.String(), "log compacted") }
+		cut := func(i int) bool { return strings.Contains(s.running[i%3].Log.String(), "log compacted") }
 		return cut(late+1) && cut(late+2)
 	})
 	begun = time.Now()
@@ -60,7 +60,7 @@ func TestCatchUp(t *testing.T) {
 	t.Logf("acknowledged before: %v; during the transfer: %v; the 99th percentile is %.1f times that of before",
 		before, during, float64(during.p99)/float64(before.p99))
 	s.level()
-	snapshots := strings.Count(s.running[late].log.String(), "snapshot installed")
+	snapshots := strings.Count(s.running[late].Log.String(), "snapshot installed")
 	if t.Logf("snapshots needed: %d", snapshots); snapshots == 0 {
 		t.Error("none: this says nothing")
 	}
@@ -105,7 +105,7 @@ func (s *servers) reportMemory(when string) (peaks []int) {
 	text := ""
 	for i, r := range s.running {
 		peak := 0
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.cmd.Process.Pid)) // not everywhere, and not of the dead
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.Pid())) // not everywhere, and not of the dead
 		for line := range strings.Lines(string(status)) {
 			_, _ = fmt.Sscanf(line, "VmHWM: %d kB", &peak)
 		}
@@ -118,7 +118,7 @@ func (s *servers) reportMemory(when string) (peaks []int) {
 
 // processor is what a process has used of it.
 func (s *servers) processor(i int) time.Duration {
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.running[i].cmd.Process.Pid))
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.running[i].Pid()))
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	if len(fields) < 13 {
 		return 0

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -12,17 +11,17 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
 
 // devRun is a `parleyd dev` under way.
 type devRun struct {
+	*proctest.Process
 	t         *testing.T
-	cmd       *exec.Cmd
-	log       *logBuffer
 	addresses []string
-	ended     chan struct{}
+	peers     string // the value of --peers
 }
 
 func startDev(t *testing.T, data string, addresses []string, flags ...string) *devRun {
@@ -31,40 +30,22 @@ func startDev(t *testing.T, data string, addresses []string, flags ...string) *d
 	for i, a := range addresses {
 		peers = append(peers, name(i)+"="+a)
 	}
-	args := append([]string{"dev", "--data", data, "--peers", strings.Join(peers, ",")}, flags...)
-	d := &devRun{t: t, cmd: parleyd(args...), log: &logBuffer{}, addresses: addresses, ended: make(chan struct{})}
-	d.cmd.Stdout, d.cmd.Stderr = d.log, d.log
-	if err := d.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() { // ends with the process
-		_ = d.cmd.Wait()
-		close(d.ended)
-	}()
-	t.Cleanup(func() {
-		_ = d.cmd.Process.Kill()
-		<-d.ended
-		if t.Failed() {
-			t.Log(d.log.tail())
-		}
-	})
+	d := &devRun{t: t, addresses: addresses, peers: strings.Join(peers, ",")}
+	d.Process = proctest.Start(t, parleyd(append([]string{"dev", "--data", data, "--peers", d.peers}, flags...)...))
 	return d
 }
 
 func (d *devRun) says(text string) {
 	d.t.Helper()
-	realnettest.Until(d.t, text, func() bool { return strings.Contains(d.log.String(), text) })
+	realnettest.Until(d.t, text, func() bool { return strings.Contains(d.Log.String(), text) })
 }
 
 func (d *devRun) up() int { return look(context.Background(), d.addresses).Up }
 
 func (d *devRun) end(how syscall.Signal) int {
 	d.t.Helper()
-	if err := d.cmd.Process.Signal(how); err != nil {
-		d.t.Fatal(err)
-	}
-	<-d.ended
-	return d.cmd.ProcessState.ExitCode()
+	d.Signal(how)
+	return d.Wait()
 }
 
 var startedAs = regexp.MustCompile(`msg="server started" node=(n\d).* pid=(\d+)`)
@@ -79,10 +60,10 @@ func TestDev(t *testing.T) {
 	defer ada.Close()
 	ada.Signup(t)
 	realnettest.Until(t, "the three starts in the log", func() bool {
-		return len(startedAs.FindAllString(d.log.String(), -1)) == 3
+		return len(startedAs.FindAllString(d.Log.String(), -1)) == 3
 	})
 
-	victim := startedAs.FindStringSubmatch(d.log.String())
+	victim := startedAs.FindStringSubmatch(d.Log.String())
 	pid, err := strconv.Atoi(victim[2])
 	if err != nil {
 		t.Fatal(err)
@@ -95,11 +76,11 @@ func TestDev(t *testing.T) {
 	if code := d.end(syscall.SIGINT); code != 0 {
 		t.Errorf("dev ended with %d after Ctrl+C", code)
 	}
-	if n := strings.Count(d.log.String(), "server stopped"); n != 2 {
+	if n := strings.Count(d.Log.String(), "server stopped"); n != 2 {
 		t.Errorf("%d servers stopped in order, want 2", n)
 	}
 
-	says(t, exitConfig, "other settings", "dev", "--data", data, "--peers", d.cmd.Args[5], "--login-policy", "multi")
+	says(t, exitConfig, "other settings", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
 	again := startDev(t, data, addresses)
 	again.says("chat with")
 	ada.Say(t, "ada", "again")
@@ -115,7 +96,7 @@ func TestDev(t *testing.T) {
 	if err := os.Rename(filepath.Join(data, "n2"), filepath.Join(data, "away")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, exitConfig, "n2 is gone", "dev", "--data", data, "--peers", d.cmd.Args[5])
+	says(t, exitConfig, "n2 is gone", "dev", "--data", data, "--peers", d.peers)
 }
 
 // An earlier dev was ended while it made the servers' directories: the next one makes the rest.

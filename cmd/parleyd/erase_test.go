@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -66,7 +67,7 @@ func (m member) finds(with, text string, want bool) {
 func TestErasingThroughAnOperator(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	log := &logBuffer{}
+	log := &proctest.Log{}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	c.Upgraded()
 	o, ada, eve := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}, signUp(t, "ada", c.Addresses()), signUp(t, "eve", c.Addresses())

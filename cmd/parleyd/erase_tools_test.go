@@ -13,6 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -135,8 +136,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		}
 		o.sees("backup create "+o.dir+".backup "+how, exitOK, either(how == "", "verified", "nothing is known to be missing"))
 		o.sees("recover --trial --advertise "+address[0]+" "+how, exitOK, "recovered: n1")
-		s := &servers{t: t, addresses: address, dirs: []string{o.dir}, running: make([]*server, 1)}
-		t.Cleanup(s.close)
+		s := &servers{t: t, addresses: address, dirs: []string{o.dir}, running: make([]*proctest.Process, 1)}
 		s.launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics", off, "--web", off))
 		realnettest.Until(t, "the purge", func() bool {
 			_, keys, _, _ := new(statusFlags).serversOf(o.dir)

@@ -149,11 +149,7 @@ func TestT02FollowerEnds(t *testing.T) {
 		follower := (w.leader + 1) % 3
 		s.signal(follower, sig)
 		for running := true; running; {
-			select {
-			case <-s.running[follower].ended:
-				running = false
-			default:
-			}
+			running = s.running[follower].Running()
 			w.say()
 		}
 		for range 20 {
@@ -235,7 +231,7 @@ func TestT03StartedTogether(t *testing.T) {
 	s.leader()
 	leaders := map[string]string{}
 	for i, r := range s.running {
-		for _, m := range elected.FindAllStringSubmatch(r.log.String(), -1) {
+		for _, m := range elected.FindAllStringSubmatch(r.Log.String(), -1) {
 			leader, term := m[2], m[3]
 			if other, known := leaders[term]; known && other != leader {
 				t.Errorf("%s saw %s lead term %s, another saw %s", name(i), leader, term, other)

@@ -15,6 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -41,40 +42,24 @@ func hangDisk(t *testing.T, tooLong bool) {
 	if tooLong {
 		delay = "30s"
 	}
-	var said strings.Builder
-	strace := exec.Command("strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
-		"-e", "inject=fsync,fdatasync:delay_enter="+delay, "-p", fmt.Sprint(s.running[victim].cmd.Process.Pid))
-	strace.Stderr = &said
-	if err := strace.Start(); err != nil {
-		t.Fatal(err)
-	}
-	gone := make(chan struct{})
-	go func() { // ends with strace, which ends at the latest when the server does
-		_ = strace.Wait()
-		close(gone)
-	}()
-	defer func() {
-		_ = strace.Process.Signal(syscall.SIGTERM)
-		<-gone
-	}()
+	strace := proctest.Start(t, exec.Command("strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
+		"-e", "inject=fsync,fdatasync:delay_enter="+delay, "-p", fmt.Sprint(s.running[victim].Pid())))
+	defer strace.Stop(syscall.SIGTERM)
 	realnettest.Until(t, "another leader", func() bool {
-		select {
-		case <-gone:
-			tier.Lacks(t, "the right to attach strace to a process: %s", said.String())
-		default:
+		if !strace.Running() {
+			tier.Lacks(t, "the right to attach strace to a process: %s", strace.Log)
 		}
 		c.say(1)
 		return s.leader() != victim
 	})
 	c.say(20)
 	if tooLong {
-		if code := s.wait(victim); code != exitDisk || !strings.Contains(s.running[victim].log.tail(), "the disk has not answered for 20s") {
+		if code := s.wait(victim); code != exitDisk || !strings.Contains(s.running[victim].Log.Tail(), "the disk has not answered for 20s") {
 			t.Errorf("it ended with %d", code)
 		}
 		s.start(victim)
 	} else {
-		_ = strace.Process.Signal(syscall.SIGTERM) // the disk is well again
-		<-gone
+		strace.Stop(syscall.SIGTERM) // the disk is well again
 	}
 	s.level()
 	c.check(realnettest.NewFeed(c.bob))
@@ -112,10 +97,8 @@ func TestFullDisk(t *testing.T) {
 	c := talk(t, s)
 	code, out, stderr := c.fillUntilSaid(s)
 	for i := range s.running {
-		select {
-		case <-s.running[i].ended:
+		if !s.running[i].Running() {
 			t.Fatalf("%s ended", name(i))
-		default:
 		}
 	}
 	if code != exitNo || !strings.Contains(stderr, "Make room there") {

@@ -16,6 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -73,7 +74,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	a, file := newAlbum(t, 1), filepath.Join(t.TempDir(), "backup")
 	f := a.send(100)
 	a.s.on(0, "backup", "create", file)
-	a.s.close()
+	a.s.killAll()
 	folder, linked, second := t.TempDir(), t.TempDir(), t.TempDir()
 	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")), os.Symlink(folder, filepath.Join(second, "files"))))
 	says(t, exitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
@@ -82,8 +83,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 		t.Error("the file is not in the prepared folder")
 	}
 
-	next := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*server, 1), dirs: []string{t.TempDir()}}
-	t.Cleanup(next.close)
+	next := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*proctest.Process, 1), dirs: []string{t.TempDir()}}
 	says(t, exitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.dirs[0], "--peers", "n1="+next.addresses[0], "--without-files")
 	next.startAll()
 	a.moveTo(next)

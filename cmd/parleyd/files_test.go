@@ -12,6 +12,7 @@ import (
 
 	"parley/cmd/internal/backupfiles"
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -174,7 +175,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	says(t, exitNo, "no good copy of 1 file", "verify", "--data", s.dirs[2])
 	a.until(2, "files: 3 files", "verify")
 
-	s.close()
+	s.killAll()
 	a.must(os.Remove(a.copyOn(2, last)))
 	says(t, exitNo, "was written, but it lacks 1 file", "backup", "create", filepath.Join(dir, "partial"), "--data", s.dirs[2])
 	says(t, exitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.dirs[0])
@@ -243,7 +244,7 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	a.untilEverywhere(0)
 	a.do(chat.DropFile{File: unnamed.ID})
 	s.level()
-	s.close()
+	s.killAll()
 	a.must(os.Remove(a.copyOn(0, elsewhere)))
 	a.spoil(a.copyOn(0, gone), gone)
 	a.must(os.Remove(a.copyOn(1, gone)))
@@ -270,7 +271,7 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	a := newAlbum(t, 3)
 	s, safe, only := a.s, a.send(100), a.send(200)
 	a.untilEverywhere(0)
-	s.close()
+	s.killAll()
 	a.must(os.Remove(a.copyOn(0, only)))
 	a.must(os.Remove(a.copyOn(1, only)))
 	s.start(0)
@@ -278,13 +279,9 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	a.until(0, "n2 lacks 1 file (200 B)", "status")
 	a.until(0, fmt.Sprintf(`"id":%d,"sha256":"%x","size":200,"name":%q,"lost":false,"held_by":[],"lacking":["n1","n2"],"not_heard":["n3"]`, only.ID, only.Sum, only.Name), "files", "--json")
 
-	var said logBuffer
-	remove := parleyd("members", "remove", "n3", "--data", s.dirs[0])
-	remove.Stdout, remove.Stderr = &said, &said
-	a.must(remove.Start())
-	t.Cleanup(func() { _ = remove.Process.Kill() })
+	remove := proctest.Start(t, parleyd("members", "remove", "n3", "--data", s.dirs[0]))
 	realnettest.Until(t, "the removal waits", func() bool {
-		return strings.Contains(said.String(), "waiting: a majority of n1, n2 must have all files")
+		return strings.Contains(remove.Log.String(), "waiting: a majority of n1, n2 must have all files")
 	})
 	if members := a.until(1, "a change of members waits", "members"); !strings.Contains(members, "lacks 1 file") || !strings.Contains(members, "parleyd files lost ID --data") {
 		t.Errorf("members says:\n%s", members)
@@ -293,8 +290,8 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	says(t, exitUsage, "is no id", "files", "lost", "all", "--data", s.dirs[0])
 	says(t, exitNo, "a majority or the bucket has it", "files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.dirs[0])
 	says(t, exitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.dirs[0])
-	if err := remove.Wait(); err != nil {
-		t.Errorf("%v: %s", err, &said)
+	if code := remove.Wait(); code != exitOK {
+		t.Errorf("the removal ended with %d", code)
 	}
 	says(t, exitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
 	a.untilEverywhere(1)

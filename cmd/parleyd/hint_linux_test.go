@@ -149,7 +149,7 @@ func TestFrozenServerIsNamed(t *testing.T) {
 	f.on(exitOK, "set")
 	f.signal(0, syscall.SIGSTOP)
 	realnettest.Until(t, "the server to stop", func() bool {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", f.running[0].cmd.Process.Pid))
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", f.running[0].Pid()))
 		return strings.Contains(string(stat), ") T ")
 	})
 	lines := []string{"set", "user list", "invite", "upgrade", "lead n1"}

@@ -10,6 +10,7 @@ import (
 
 	"parley/cmd/internal/slacktest"
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 )
@@ -44,16 +45,14 @@ func (s *exportSite) killImport(export string, due func(importProgress) bool) bo
 	if due(p) {
 		return false
 	}
-	importer := parleyd("import", "slack", export, "--data", s.o.dir)
-	s.must(importer.Start())
-	defer importer.Process.Kill()
+	importer := proctest.Start(s.t, parleyd("import", "slack", export, "--data", s.o.dir))
 	for !due(p) {
 		p = progress()
 	}
-	_ = importer.Process.Kill() // Wait tells whether it was in time
-	if err := importer.Wait(); importer.ProcessState.Exited() {
-		s.must(err)
+	if code := importer.Kill(); code == exitOK { // too late
 		return false
+	} else if code != -1 {
+		s.t.Fatalf("the import ended with %d", code)
 	}
 	s.t.Logf("kill -9 at %+v", p)
 	return true

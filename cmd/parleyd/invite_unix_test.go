@@ -12,14 +12,14 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
 // The invite that init prints lets somebody in, and so does that of parleyd invite. Without one nobody signs up.
 func TestInitPrintsAnInvite(t *testing.T) {
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{t.TempDir()}, running: make([]*server, 1)}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{t.TempDir()}, running: make([]*proctest.Process, 1)}
 	_, _, told := outcome(t, "init", "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0], "--registration", "invite", "--auth", "open")
 	_, _, toldOfTwo := outcome(t, "init", "--name", "n1", "--data", t.TempDir(), "--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2")
 	if !strings.Contains(toldOfTwo, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
@@ -55,8 +55,7 @@ func TestInitPrintsAnInvite(t *testing.T) {
 func TestFilesArePrivate(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join(t.TempDir(), "made")
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*server, 1)}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*proctest.Process, 1)}
 	careless := func(args ...string) *exec.Cmd {
 		inner := parleyd(append(args, "--data", filepath.Join(root, "n1"))...)
 		cmd := exec.Command("sh", append([]string{"-c", `umask 0; exec "$0" "$@"`}, inner.Args...)...)

@@ -16,6 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -43,8 +44,7 @@ func (s *servers) machine(address ...string) int {
 
 // alone starts a cluster of one, and gives the token that init prints.
 func alone(t testing.TB) (*servers, string) {
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*server{nil}}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*proctest.Process{nil}}
 	token := s.on(0, "init", "--listen", s.addresses[0], "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
 	s.start(0)
 	return s, token
@@ -64,8 +64,8 @@ func (s *servers) join(token string, address ...string) int {
 func (s *servers) logs(i int, text string) {
 	s.t.Helper()
 	realnettest.Until(s.t, name(i)+" to say "+text, func() bool {
-		runs := s.running[i].runs()
-		said := strings.Contains(s.running[i].log.String(), text)
+		runs := s.running[i].Running()
+		said := strings.Contains(s.running[i].Log.String(), text)
 		if !said && !runs {
 			s.t.Fatalf("%s has ended", name(i))
 		}
@@ -86,7 +86,7 @@ func (s *servers) vote(voters ...int) {
 
 // move starts a server again at another address.
 func (s *servers) move(i int, flags ...string) {
-	if s.running[i].runs() {
+	if s.running[i].Running() {
 		s.signal(i, syscall.SIGTERM)
 		s.wait(i)
 	}
@@ -286,7 +286,7 @@ func TestServerThatWasAway(t *testing.T) {
 	s.logs(0, "was removed")
 	s.join(s.on(3, "invite", "server", "--instead-of", "n2"))
 	s.logs(1, "was removed")
-	s.running[2].log = &logBuffer{}
+	s.running[2] = nil // its next start begins a new log
 	s.move(2)
 	s.logs(2, "connection refused")
 	s.logs(2, "there is no leader")
@@ -308,7 +308,7 @@ func TestCopyOfRunningServer(t *testing.T) {
 	twin := s.machine()
 	_ = os.Remove(filepath.Join(s.dirs[2], "admin.sock")) // which cannot be copied
 	s.signal(2, syscall.SIGSTOP)
-	if _, err := syscall.Wait4(s.running[2].cmd.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil { // until all threads stand still
+	if _, err := syscall.Wait4(s.running[2].Pid(), nil, syscall.WUNTRACED, nil); err != nil { // until all threads stand still
 		t.Fatal(err)
 	}
 	copyTree(t, s.dirs[2], s.dirs[twin])

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/monitor"
 	"parley/realnet/realnettest"
@@ -45,7 +46,7 @@ func TestBackupSchedule(t *testing.T) {
 	wantNil(t, os.WriteFile(other, nil, 0o600))
 	var made [][]string
 	realnettest.Until(t, "three backups", func() bool {
-		made = regexp.MustCompile(`verified" file=(\S+)`).FindAllStringSubmatch(s.running[0].log.String(), -1)
+		made = regexp.MustCompile(`verified" file=(\S+)`).FindAllStringSubmatch(s.running[0].Log.String(), -1)
 		return len(made) >= 3
 	})
 	says(t, exitOK, "the last good backup of n1 is", "status", "--data", s.dirs[0])
@@ -67,11 +68,10 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 		quick := regexp.MustCompile(`(for|_interval): \w+`).ReplaceAllString(string(text), "$1: 500ms")
 		wantNil(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(quick, defaultMetrics, strings.Join(targets, `","`), 1)), 0o600))
 	}
-	cmd := exec.CommandContext(t.Context(), tier.Tool(t, "prometheus"), "--web.listen-address", address, "--log.level", "error",
+	cmd := exec.Command(tier.Tool(t, "prometheus"), "--web.listen-address", address, "--log.level", "error",
 		"--config.file", "prometheus.yml", "--storage.tsdb.path", "data")
-	cmd.Dir, cmd.Stderr = dir, os.Stderr
-	wantNil(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
+	cmd.Dir = dir
+	proctest.Start(t, cmd)
 	return func(query string) {
 		t.Helper()
 		realnettest.Until(t, query, func() bool {

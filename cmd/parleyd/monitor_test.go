@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/realnet/realnettest"
 )
 
 // Metrics are served as soon as their address can be had. Only what can be no address stops the server.
 func TestMetricsWaitForTheirAddress(t *testing.T) {
 	t.Parallel()
-	m, log := monitoring{address: realnettest.FreeAddresses(t, 1)[0]}, &logBuffer{}
+	m, log := monitoring{address: realnettest.FreeAddresses(t, 1)[0]}, &proctest.Log{}
 	taken, err := net.Listen("tcp", m.address)
 	if err != nil {
 		t.Fatal(err)

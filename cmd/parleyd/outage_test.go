@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -185,7 +186,7 @@ func (o *outage) work(c *conversation) {
 
 // tracer are the arguments of strace that make the calls fail.
 func (o *outage) tracer() []string {
-	o.trace, o.begin = filepath.Join(o.t.TempDir(), "trace"), o.running[o.victim].log.size()
+	o.trace, o.begin = filepath.Join(o.t.TempDir(), "trace"), o.running[o.victim].Log.Len()
 	when := fmt.Sprint(o.first)
 	if o.span != once {
 		when += "+"
@@ -212,23 +213,11 @@ func (o *outage) launchFailing() {
 // attach lets calls of a server fail that runs.
 func (o *outage) attach() {
 	o.t.Helper()
-	pid := o.running[o.victim].cmd.Process.Pid
-	strace := exec.Command("strace", append(o.tracer(), "-p", fmt.Sprint(pid))...)
-	var said strings.Builder
-	strace.Stderr = &said
-	if err := strace.Start(); err != nil {
-		o.t.Fatal(err)
-	}
-	gone := make(chan struct{})
-	go func() { // ends with strace, which ends at the latest when the server does
-		_ = strace.Wait()
-		close(gone)
-	}()
+	pid := o.running[o.victim].Pid()
+	strace := proctest.Start(o.t, exec.Command("strace", append(o.tracer(), "-p", fmt.Sprint(pid))...))
 	realnettest.Until(o.t, "strace to attach", func() bool {
-		select {
-		case <-gone:
-			tier.Lacks(o.t, "the right to attach strace to a process: %s", said.String())
-		default:
+		if !strace.Running() {
+			tier.Lacks(o.t, "the right to attach strace to a process: %s", strace.Log)
 		}
 		return tracerOf(pid) != 0
 	})
@@ -237,17 +226,15 @@ func (o *outage) attach() {
 // over ends the outage. The server must come back by itself.
 func (o *outage) over() {
 	o.t.Helper()
-	pid := o.running[o.victim].cmd.Process.Pid
+	pid := o.running[o.victim].Pid()
 	if tracer := tracerOf(pid); tracer != 0 {
 		_ = syscall.Kill(tracer, syscall.SIGTERM)
 	}
 	realnettest.Until(o.t, "strace to let go", func() bool { return tracerOf(pid) == 0 })
 	realnettest.Until(o.t, name(o.victim)+" to go on", func() bool {
-		select {
-		case <-o.running[o.victim].ended:
+		if !o.running[o.victim].Running() {
 			o.t.Errorf("%v: it ended, though its disk is well again. It said\n%s", o, o.said())
 			o.start(o.victim)
-		default:
 		}
 		return o.up(o.victim)
 	})
@@ -283,7 +270,7 @@ func (o *outage) hits() (hits []string) {
 	return hits
 }
 
-func (o *outage) said() string { return o.running[o.victim].log.String()[o.begin:] }
+func (o *outage) said() string { return o.running[o.victim].Log.String()[o.begin:] }
 
 // complaints are the lines in which the server says that something failed.
 func (o *outage) complaints() (lines []string) {
@@ -312,7 +299,7 @@ func (o *outage) explained() {
 // untouched checks that a server has called nothing damaged and set nothing aside, since it had said so much.
 func (s *servers) untouched(i, since int) {
 	s.t.Helper()
-	said := s.running[i].log.String()[since:]
+	said := s.running[i].Log.String()[since:]
 	for _, talk := range []string{"damaged store", "stored data is damaged"} {
 		if strings.Contains(said, talk) {
 			s.t.Errorf("%s takes its data for damaged:\n%s", name(i), said)
@@ -374,7 +361,7 @@ func TestReadsFailAtEveryStart(t *testing.T) {
 		met := 0
 		since := make([]int, len(s.running))
 		for i := range s.running {
-			since[i] = s.running[i].log.size()
+			since[i] = s.running[i].Log.Len()
 			o := &outage{servers: s, victim: i, calls: "pread64", file: "node.db", errno: "EIO", first: first, starting: true, span: forever}
 			o.launchFailing()
 			realnettest.Until(t, "reads to fail", func() bool {
@@ -409,12 +396,7 @@ func TestReadsFailForEver(t *testing.T) {
 	s.kill(0)
 	o := &outage{servers: s, victim: 0, calls: "pread64", errno: "EIO", first: 1, starting: true, span: forever}
 	o.launchFailing()
-	select {
-	case <-s.running[0].ended:
-	case <-patient(t).Done():
-		t.Fatalf("it has not given up. It said\n%s", o.said())
-	}
-	code := s.running[0].cmd.ProcessState.ExitCode()
+	code := s.wait(0)
 	_, last, _ := strings.Cut(o.said(), "parleyd: ")
 	what, hint, ok := strings.Cut(last, "\nhint: ")
 	if code != exitDisk || !ok || !strings.Contains(what, "input/output error") || len(hint) < 20 {

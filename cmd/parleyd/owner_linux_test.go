@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -61,8 +62,7 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 			}
 		}
 	}
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{data}, running: make([]*server, 1)}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{data}, running: make([]*proctest.Process, 1)}
 	says(t, exitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.addresses[0])
 	belongs("init")
 	for _, args := range [][]string{{"verify"}, {"log", "inspect"}, {"backup", "create", filepath.Join(dir, "b")}, {"verify", "--deep"}} {
@@ -81,7 +81,7 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 		s.leader()
 		s.signal(0, syscall.SIGTERM)
 		if code := s.wait(0); code != 0 {
-			t.Errorf("as user %d it ended with %d: %s", user, code, s.running[0].log.tail())
+			t.Errorf("as user %d it ended with %d: %s", user, code, s.running[0].Log.Tail())
 		}
 		belongs("serve")
 	}
@@ -169,7 +169,7 @@ func TestFewDescriptors(t *testing.T) {
 	limited.Env = server.Env
 	s.launch(0, limited)
 	realnettest.Until(t, "the reason", func() bool {
-		return strings.Contains(s.running[0].log.String(), "run out of file descriptors: this process may have 12")
+		return strings.Contains(s.running[0].Log.String(), "run out of file descriptors: this process may have 12")
 	})
 	s.signal(0, syscall.SIGTERM)
 	if code := s.wait(0); code != 0 {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -43,8 +44,7 @@ func TestInitTeam(t *testing.T) {
 func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*server{nil}}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*proctest.Process{nil}}
 	token := s.on(0, "init", "--team", "--registration", "open", "--listen", s.addresses[0])
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--backups", "off", "--min-password", "0"))
 	s.join(token)
@@ -62,7 +62,7 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	first.sees("set backup-every off", exitOK, "backup-every is off")
 	s.logs(1, "no more backups go to this folder")
 	late := s.join(token)
-	if s.logs(late, "this server makes no backups"); strings.Contains(s.running[late].log.String(), "backup made") {
+	if s.logs(late, "this server makes no backups"); strings.Contains(s.running[late].Log.String(), "backup made") {
 		t.Error("a server that joins makes a backup, although the cluster has turned them off")
 	}
 }

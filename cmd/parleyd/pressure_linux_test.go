@@ -141,7 +141,7 @@ func underPressure(b *testing.B, press func(*pressure)) {
 	for i := range s.running {
 		s.launch(i, parleyd("serve", "--data", s.dirs[i], "--max-per-address", "16384"))
 		if *cgroups != "" {
-			if err := os.WriteFile(filepath.Join(*cgroups, name(i), "cgroup.procs"), fmt.Append(nil, s.running[i].cmd.Process.Pid), 0); err != nil {
+			if err := os.WriteFile(filepath.Join(*cgroups, name(i), "cgroup.procs"), fmt.Append(nil, s.running[i].Pid()), 0); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -197,7 +197,7 @@ func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Per
 		}
 		timed("login", func(ctx context.Context) (replica.Reply, error) { return ada.Command(ctx, chat.Login{Name: "ada"}) })
 		for i, r := range s.running {
-			open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", r.cmd.Process.Pid))
+			open, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", r.Pid()))
 			files[i] = max(files[i], len(open))
 		}
 	}
@@ -208,7 +208,7 @@ func standBy(ctx context.Context, b *testing.B, s *servers, ada *realnettest.Per
 		b.ReportMetric(list[len(list)-1].Seconds()*1000, what+"-max-ms")
 	}
 	for i, r := range s.running {
-		peak := gauge.PeakMB(r.cmd.Process.Pid)
+		peak := gauge.PeakMB(r.Pid())
 		if peak == 0 {
 			b.Errorf("%s has ended", name(i))
 		}

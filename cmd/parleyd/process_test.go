@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -9,11 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"parley/core/raft"
+	"parley/internal/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -35,11 +33,8 @@ func parleyd(args ...string) *exec.Cmd {
 // outcome runs parleyd to its end.
 func outcome(t testing.TB, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	cmd := parleyd(args...)
-	var out, err bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &err
-	_ = cmd.Run() // the code says it
-	return cmd.ProcessState.ExitCode(), out.String(), err.String()
+	r := proctest.Run(t, parleyd(args...))
+	return r.Code, r.Stdout, r.Stderr
 }
 
 // servers are the processes of one cluster. Its methods are for one goroutine, except as noted.
@@ -47,32 +42,13 @@ type servers struct {
 	t         testing.TB
 	addresses []string
 	dirs      []string
-	running   []*server
-}
-
-type server struct {
-	cmd   *exec.Cmd
-	kill  func()
-	log   *logBuffer
-	ended chan struct{}
-}
-
-func (r *server) runs() bool {
-	if r == nil {
-		return false
-	}
-	select {
-	case <-r.ended:
-		return false
-	default:
-		return true
-	}
+	running   []*proctest.Process
 }
 
 // found makes directories with parleyd init, as a person would, and starts nothing.
 func found(t testing.TB, n int, flags ...string) *servers {
 	t.Helper()
-	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*server, n)}
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, n), running: make([]*proctest.Process, n)}
 	root := t.TempDir()
 	var peers []string
 	for i, a := range s.addresses {
@@ -90,7 +66,6 @@ func found(t testing.TB, n int, flags ...string) *servers {
 			t.Fatalf("init %s: %d %s", name(i), code, stderr)
 		}
 	}
-	t.Cleanup(s.close)
 	return s
 }
 
@@ -120,58 +95,30 @@ func (s *servers) start(i int) {
 // launch starts a server with a command of its own.
 func (s *servers) launch(i int, cmd *exec.Cmd) {
 	s.t.Helper()
-	r := &server{cmd: cmd, log: &logBuffer{}, ended: make(chan struct{})}
-	r.kill = func() { _ = cmd.Process.Kill() }
-	if old := s.running[i]; old != nil {
-		r.log = old.log
-	}
-	r.cmd.Stdout = r.log
-	if r.cmd.Stderr == nil {
-		r.cmd.Stderr = r.log
-	}
-	if err := r.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	go func() { // ends with the process, which close waits for
-		_ = r.cmd.Wait()
-		close(r.ended)
-	}()
-	s.running[i] = r
+	s.running[i] = proctest.StartAfter(s.t, s.running[i], cmd)
 }
 
 func (s *servers) signal(i int, sig os.Signal) {
 	s.t.Helper()
-	if err := s.running[i].cmd.Process.Signal(sig); err != nil {
-		s.t.Fatal(err)
-	}
+	s.running[i].Signal(sig)
 }
 
 // wait waits for a process to end and gives its exit code, -1 if a signal ended it.
 func (s *servers) wait(i int) int {
 	s.t.Helper()
-	select {
-	case <-s.running[i].ended:
-	case <-time.After(realnettest.Patience):
-		s.t.Fatalf("%s does not end", name(i))
-	}
-	return s.running[i].cmd.ProcessState.ExitCode()
+	return s.running[i].Wait()
 }
 
 // kill ends a server, if it has not ended already.
 func (s *servers) kill(i int) {
 	s.t.Helper()
-	s.running[i].kill()
-	s.wait(i)
+	s.running[i].Kill()
 }
 
-func (s *servers) close() {
-	for i, r := range s.running {
-		if r == nil {
-			continue
-		}
-		s.kill(i)
-		if s.t.Failed() {
-			s.t.Logf("%s said:\n%s", name(i), r.log.tail())
+func (s *servers) killAll() {
+	for _, p := range s.running {
+		if p.Running() {
+			p.Kill()
 		}
 	}
 }
@@ -182,7 +129,7 @@ func (s *servers) leader() int {
 	leader := -1
 	realnettest.Until(s.t, "a leader", func() bool {
 		v := look(context.Background(), s.addresses)
-		lowest := slices.IndexFunc(s.running, func(r *server) bool { return r.runs() })
+		lowest := slices.IndexFunc(s.running, (*proctest.Process).Running)
 		for i := range s.running {
 			if v.Leader == name(i) && (i == lowest || v.LeadsMs > 500) { // any other may hand over in its first moments
 				leader = i
@@ -215,31 +162,6 @@ func (s *servers) level() string {
 		return true
 	})
 	return digest
-}
-
-// logBuffer keeps what a process says; safe for several goroutines.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logBuffer) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
-func (l *logBuffer) size() int { return len(l.String()) }
-
-func (l *logBuffer) tail() string {
-	s := l.String()
-	return s[max(0, len(s)-6000):]
 }
 
 func patient(t testing.TB) context.Context {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -96,7 +97,7 @@ func TestWipedDirectoryRefused(t *testing.T) {
 // refused waits until a server has ended because others have seen more of its store.
 func (s *servers) refused(i int, why string) {
 	s.t.Helper()
-	code, log := s.wait(i), s.running[i].log.String()
+	code, log := s.wait(i), s.running[i].Log.String()
 	if code != exitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server off") {
 		s.t.Errorf("%s ended with %d, and did not say %q:\n%s", name(i), code, why, log)
 	}
@@ -173,19 +174,10 @@ func TestForeignPeerRefused(t *testing.T) {
 	s.start(1)
 	s.leader()
 	// n3 of the other cluster comes to the address of n3, and knows nobody else's.
-	stranger := parleyd("serve", "--data", other.dirs[2], "--listen", s.addresses[2])
-	log := &logBuffer{}
-	stranger.Stderr = log
-	if err := stranger.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = stranger.Process.Kill()
-		_ = stranger.Wait()
-	}()
+	stranger := proctest.Start(t, parleyd("serve", "--data", other.dirs[2], "--listen", s.addresses[2]))
 	realnettest.Until(t, "the refusal", func() bool {
-		return strings.Contains(s.running[0].log.String(), "another cluster") &&
-			strings.Contains(log.String(), "refused a peer")
+		return strings.Contains(s.running[0].Log.String(), "another cluster") &&
+			strings.Contains(stranger.Log.String(), "refused a peer")
 	})
 	s.leader()
 }

@@ -97,7 +97,7 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	listen, page, metrics, taken := free[0], free[1], free[2], free[3]
 	start := func(wd, flags string, awaited ...string) {
 		t.Helper()
-		if s.running[0].runs() {
+		if s.running[0].Running() {
 			s.signal(0, syscall.SIGTERM)
 			s.wait(0)
 		}
@@ -142,7 +142,7 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	if r, err := recall(s.dirs[0]); len(r) != 1 || r["metrics"] != off {
 		t.Errorf("remembered is %v, %v; want only --metrics off", r, err)
 	}
-	if log := s.running[0].log.String(); strings.Contains(log, "--web-proxy") {
+	if log := s.running[0].Log.String(); strings.Contains(log, "--web-proxy") {
 		t.Errorf("a server without flags for its page warns of a proxy:\n%s", log)
 	}
 }

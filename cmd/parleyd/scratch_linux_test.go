@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -105,23 +105,13 @@ func TestABackupThroughAPipe(t *testing.T) {
 // stopAtWork starts a command, ends it with SIGTERM when it has temporary data in dir, and gives its exit code.
 func stopAtWork(t *testing.T, cmd *exec.Cmd, dir string) int {
 	t.Helper()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	p := proctest.Start(t, cmd)
 	realnettest.Until(t, "temporary data", func() bool {
 		found, _ := filepath.Glob(filepath.Join(dir, ".parley-scratch-*", "backup"))
 		return len(found) == 1
 	})
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	late := time.AfterFunc(realnettest.Patience/6, func() {
-		t.Error("it does not end")
-		_ = cmd.Process.Kill()
-	})
-	defer late.Stop()
-	_ = cmd.Wait()
-	return cmd.ProcessState.ExitCode()
+	p.Signal(syscall.SIGTERM)
+	return p.Wait()
 }
 
 // SIGTERM ends a command that waits for a backup on standard input, and nothing of that is left.
@@ -141,7 +131,7 @@ func TestWaitingForABackupIsInterrupted(t *testing.T) {
 func TestABackupIsInterrupted(t *testing.T) {
 	s := found(t, 3)
 	s.start(0) // alone it cannot tell what is acknowledged: the backup waits
-	realnettest.Until(t, "the server", func() bool { return strings.Contains(s.running[0].log.String(), "server started") })
+	realnettest.Until(t, "the server", func() bool { return strings.Contains(s.running[0].Log.String(), "server started") })
 	dir := t.TempDir()
 	cmd := parleyd("backup", "create", filepath.Join(dir, "b"), "--data", s.dirs[0])
 	var said bytes.Buffer

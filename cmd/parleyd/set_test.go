@@ -102,7 +102,7 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	s.leader()
 	o.sees("set login-policy", exitOK, "exclusive")
 	s.signal(0, syscall.SIGHUP)
-	code, log := s.wait(0), s.running[0].log.String()
+	code, log := s.wait(0), s.running[0].Log.String()
 	for _, want := range []string{"Colour", "setting=login-policy", "hangup", "server stopped"} {
 		if code != exitOK || !strings.Contains(log, want) {
 			t.Fatalf("exit %d, want %q in\n%s", code, want, log)

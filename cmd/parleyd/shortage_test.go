@@ -35,7 +35,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 	}
 	hog := filepath.Join(filepath.Dir(s.dirs[0]), "hog")
 	brim(t, hog)
-	since := s.running[0].log.size()
+	since := s.running[0].Log.Len()
 	bare()
 	s.waits(0, since, "no space left on device")
 	c.say(5)
@@ -54,7 +54,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 	c := talk(t, s)
 	c.say(20)
 	victim := s.leader()
-	since := s.running[victim].log.size()
+	since := s.running[victim].Log.Len()
 	s.limit(victim, "1:")
 	c.checkHistory() // reading opens the database once more
 	s.waits(victim, since, "too many open files")
@@ -71,24 +71,22 @@ func (s *servers) waits(i, since int, what string) {
 	s.t.Helper()
 	realnettest.Until(s.t, name(i)+" to say: "+what, func() bool {
 		s.runs(i, since)
-		return strings.Contains(s.running[i].log.String()[since:], what)
+		return strings.Contains(s.running[i].Log.String()[since:], what)
 	})
 }
 
 // runs fails the test if a server has ended.
 func (s *servers) runs(i, since int) {
 	s.t.Helper()
-	select {
-	case <-s.running[i].ended:
-		s.t.Fatalf("%s does not wait. It said\n%s", name(i), s.running[i].log.String()[since:])
-	default:
+	if !s.running[i].Running() {
+		s.t.Fatalf("%s does not wait. It said\n%s", name(i), s.running[i].Log.String()[since:])
 	}
 }
 
 // limit sets how many descriptors a process may have, as SOFT:HARD. What it has open it keeps.
 func (s *servers) limit(i int, files string) {
 	s.t.Helper()
-	out, err := exec.Command("prlimit", "--pid", fmt.Sprint(s.running[i].cmd.Process.Pid), "--nofile="+files).CombinedOutput()
+	out, err := exec.Command("prlimit", "--pid", fmt.Sprint(s.running[i].Pid()), "--nofile="+files).CombinedOutput()
 	if err != nil {
 		tier.Lacks(s.t, "prlimit, and root to raise a limit again: %v %s", err, out)
 	}

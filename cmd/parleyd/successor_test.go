@@ -36,7 +36,7 @@ func (s *servers) startAndWait(i int) {
 // superseded waits until a server has stopped for good. It has known no leader since its log was so long.
 func (s *servers) superseded(i, since int) {
 	s.t.Helper()
-	code, log := s.wait(i), s.running[i].log.String()[since:]
+	code, log := s.wait(i), s.running[i].Log.String()[since:]
 	if code != exitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
 		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
 	}
@@ -50,7 +50,7 @@ func (s *servers) returns(old ...int) {
 	s.t.Helper()
 	var since []int
 	for _, i := range old {
-		since = append(since, s.running[i].log.size())
+		since = append(since, s.running[i].Log.Len())
 		s.start(i)
 	}
 	for n, i := range old {
@@ -84,7 +84,7 @@ func TestOldServersStopForGood(t *testing.T) {
 	says(t, exitConfig, "stopped for good", "status", "--data", s.dirs[0])
 
 	s.kill(2)
-	since := s.running[1].log.size()
+	since := s.running[1].Log.Len()
 	s.startAndWait(1)
 	s.returns(0)
 	s.superseded(1, since)

@@ -49,7 +49,7 @@ func TestSystemdReadiness(t *testing.T) {
 	expect("STATUS=n1 listens on " + s.addresses[0])
 	s.signal(0, syscall.SIGTERM)
 	expect("STOPPING=1")
-	if code, log := s.wait(0), s.running[0].log.String(); code != exitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
+	if code, log := s.wait(0), s.running[0].Log.String(); code != exitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
 		t.Errorf("exit code %d, log:\n%s", code, log)
 	}
 }

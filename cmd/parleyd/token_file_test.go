@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -19,8 +20,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	root, free := t.TempDir(), realnettest.FreeAddresses(t, 3)
-	s := &servers{t: t, addresses: free[:2], dirs: []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, running: make([]*server, 2)}
-	t.Cleanup(s.close)
+	s := &servers{t: t, addresses: free[:2], dirs: []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, running: make([]*proctest.Process, 2)}
 	file := filepath.Join(root, "token")
 	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data", s.dirs[0], "--ballast", "0"}
 	second := []string{"join", "--token-file", file, "--advertise", free[1], "--data", s.dirs[1], "--ballast", "0"}
@@ -32,7 +32,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 	if code := s.wait(1); code != exitOK {
 		t.Fatalf("join ends with %d", code)
 	}
-	if written, err := os.ReadFile(file); string(written) != printed || strings.Contains(s.running[0].log.String(), "parleyd://") {
+	if written, err := os.ReadFile(file); string(written) != printed || strings.Contains(s.running[0].Log.String(), "parleyd://") {
 		t.Errorf("the token is not the first one, or it is in the log: %v", err)
 	}
 

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -52,7 +53,7 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 	c.token = token
 	t.Cleanup(func() {
 		for i, r := range c.running {
-			if strings.Contains(r.log.String(), token) {
+			if strings.Contains(r.Log.String(), token) {
 				t.Errorf("the log of %s has the token", name(i))
 			}
 		}
@@ -83,17 +84,10 @@ func (c *hookedCluster) arrives(text string) (times int) {
 
 // startSender runs a program until the test ends. Its environment names no proxy.
 func startSender(t *testing.T, cmd *exec.Cmd) {
-	log := &logBuffer{}
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{"HOME=" + cmd.Dir, "PATH=" + os.Getenv("PATH")}, log, log
+	cmd.Env = []string{"HOME=" + cmd.Dir, "PATH=" + os.Getenv("PATH")}
 	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	wantNil(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended
-		if _ = cmd.Wait(); t.Failed() {
-			t.Logf("%s said:\n%s", cmd.Path, log.tail())
-		}
-	})
+	proctest.Start(t, cmd)
 }
 
 // callSender gives the answer of a sender's API, and whether it is a success.

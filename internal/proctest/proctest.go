@@ -1,4 +1,4 @@
-// Package proctest gives tests the programs that they run as processes: today's, and those of each release.
+// Package proctest builds, starts and kills the programs that tests run as processes: today's, and those of each release.
 package proctest
 
 import (
@@ -84,17 +84,12 @@ func Untar(t testing.TB, archive io.Reader, dir string) {
 	}
 }
 
-// output runs a command that must succeed.
+// output is Output for a command that runs in dir.
 func output(t testing.TB, dir, name string, args ...string) []byte {
 	t.Helper()
-	var stderr strings.Builder
 	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Stderr = dir, &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s in %s: %v\n%s", cmd, dir, err, &stderr)
-	}
-	return out
+	cmd.Dir = dir
+	return []byte(Output(t, cmd))
 }
 
 func check(t testing.TB, err error) {

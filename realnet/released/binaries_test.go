@@ -1,7 +1,6 @@
 package released
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -54,12 +53,6 @@ func contains(t testing.TB, out string, texts ...string) {
 	}
 }
 
-// result is what a command did.
-type result struct {
-	code        int
-	out, errors string
-}
-
 // person is somebody with a directory, who runs one version of parley.
 type person struct {
 	t       testing.TB
@@ -76,51 +69,31 @@ func (p person) command(args ...string) *exec.Cmd {
 }
 
 // try runs parley to its end.
-func (p person) try(args ...string) result {
+func (p person) try(args ...string) proctest.Result {
 	p.t.Helper()
-	return finish(p.t, p.command(args...))
+	return proctest.Run(p.t, p.command(args...))
 }
 
 // parley demands that the command ends well, and gives what it printed.
 func (p person) parley(args ...string) string {
 	p.t.Helper()
-	return p.ends(0, args...).out
+	return p.ends(0, args...).Stdout
 }
 
 // ends demands an exit code.
-func (p person) ends(code int, args ...string) result {
+func (p person) ends(code int, args ...string) proctest.Result {
 	p.t.Helper()
 	r := p.try(args...)
-	if r.code != code {
-		p.t.Fatalf("%s: parley %s: exit code %d, want %d\n%s%s", filepath.Base(p.home), strings.Join(args, " "), r.code, code, r.out, r.errors)
+	if r.Code != code {
+		p.t.Fatalf("%s: parley %s: exit code %d, want %d\n%s%s", filepath.Base(p.home), strings.Join(args, " "), r.Code, code, r.Stdout, r.Stderr)
 	}
 	return r
-}
-
-func finish(t testing.TB, cmd *exec.Cmd) result {
-	t.Helper()
-	var out, errors bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errors
-	if err := cmd.Run(); cmd.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return result{cmd.ProcessState.ExitCode(), out.String(), errors.String()}
-}
-
-// succeed demands that a command ends well, and gives what it printed.
-func succeed(t testing.TB, cmd *exec.Cmd) string {
-	t.Helper()
-	r := finish(t, cmd)
-	if r.code != 0 {
-		t.Fatalf("%s: exit code %d\n%s%s", cmd, r.code, r.out, r.errors)
-	}
-	return r.out
 }
 
 // operate runs a command of parleyd, which must succeed.
 func (b binaries) operate(t testing.TB, args ...string) string {
 	t.Helper()
-	return succeed(t, b.command(t, "parleyd", args...))
+	return proctest.Output(t, b.command(t, "parleyd", args...))
 }
 
 // servers are the processes of one cluster, n1 first.
@@ -128,27 +101,13 @@ type servers struct {
 	t         testing.TB
 	dirs      []string
 	addresses []string
-	running   []*server
-}
-
-type server struct {
-	cmd   *exec.Cmd
-	log   *os.File
-	ended chan struct{}
-}
-
-func (r *server) hasEnded() bool {
-	select {
-	case <-r.ended:
-		return true
-	default:
-		return false
-	}
+	started   []*proctest.Process // the latest of each server
+	stopped   []bool              // by the test
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {
-	s := &servers{t: t, dirs: dirs, addresses: addresses, running: make([]*server, len(dirs))}
-	t.Cleanup(s.close)
+	s := &servers{t: t, dirs: dirs, addresses: addresses, started: make([]*proctest.Process, len(dirs)), stopped: make([]bool, len(dirs))}
+	t.Cleanup(s.checkLogs)
 	return s
 }
 
@@ -180,20 +139,8 @@ func found(t testing.TB, version binaries, n int, command string, settings ...st
 // start does not wait.
 func (s *servers) start(i int, version binaries, flags ...string) {
 	s.t.Helper()
-	log, err := os.OpenFile(s.dirs[i]+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	r := &server{cmd: version.command(s.t, "parleyd", append([]string{"serve", "--data", s.dirs[i]}, flags...)...), log: log, ended: make(chan struct{})}
-	r.cmd.Stdout, r.cmd.Stderr = log, log
-	if err := r.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	go func() { // ends with the process, for which end waits
-		_ = r.cmd.Wait()
-		close(r.ended)
-	}()
-	s.running[i] = r
+	cmd := version.command(s.t, "parleyd", append([]string{"serve", "--data", s.dirs[i]}, flags...)...)
+	s.started[i], s.stopped[i] = proctest.StartAfter(s.t, s.started[i], cmd), false
 }
 
 func (s *servers) startAll(version binaries) {
@@ -218,38 +165,22 @@ func (s *servers) person(version binaries, name string) person {
 
 // end sends a signal, waits for the end, and gives the exit code: -1 after SIGKILL.
 func (s *servers) end(i int, signal syscall.Signal) int {
-	r := s.running[i]
-	_ = r.cmd.Process.Signal(signal) // it may have ended already, which the exit code shows
-	<-r.ended
-	r.log.Close()
-	s.running[i] = nil
-	return r.cmd.ProcessState.ExitCode()
+	s.stopped[i] = true
+	return s.started[i].Stop(signal)
 }
 
-func (s *servers) close() {
-	for i, r := range s.running {
-		if r != nil {
-			s.end(i, syscall.SIGKILL)
-		}
-		log := s.log(i)
-		// A server that finds its data wrong fetches that of the others, and then all hold the same again.
-		if strings.Contains(log, "level=ERROR") {
-			s.t.Errorf("%s has met an error", filepath.Base(s.dirs[i]))
-		}
-		if s.t.Failed() {
-			s.t.Logf("%s said:\n%s", filepath.Base(s.dirs[i]), log[max(0, len(log)-4000):])
+// checkLogs fails the test if a server has logged an error. One that finds its data wrong fetches that of the others, and
+// then all hold the same again.
+func (s *servers) checkLogs() {
+	for i, p := range s.started {
+		if p != nil && strings.Contains(s.log(i), "level=ERROR") {
+			s.t.Errorf("%s has met an error:\n%s", filepath.Base(s.dirs[i]), p.Log.Tail())
 		}
 	}
 }
 
 // log is all that a server has said.
-func (s *servers) log(i int) string {
-	log, err := os.ReadFile(s.dirs[i] + ".log")
-	if err != nil {
-		return err.Error()
-	}
-	return string(log)
-}
+func (s *servers) log(i int) string { return s.started[i].Log.String() }
 
 // status is what parleyd status --json says in every release.
 type status struct {
@@ -268,9 +199,9 @@ type status struct {
 
 func (s *servers) status(version binaries) (v status) {
 	s.t.Helper()
-	r := finish(s.t, version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.addresses, ",")))
-	if err := json.Unmarshal([]byte(r.out), &v); err != nil {
-		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.out, r.errors)
+	r := proctest.Run(s.t, version.command(s.t, "parleyd", "status", "--json", "--server", strings.Join(s.addresses, ",")))
+	if err := json.Unmarshal([]byte(r.Stdout), &v); err != nil {
+		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.Stdout, r.Stderr)
 	}
 	return v
 }
@@ -279,9 +210,9 @@ func (s *servers) status(version binaries) (v status) {
 func (s *servers) accounts() uint64 {
 	s.t.Helper()
 	var v status
-	r := finish(s.t, today.command(s.t, "parleyd", "status", "--json", "--data", s.dirs[0]))
-	if err := json.Unmarshal([]byte(r.out), &v); err != nil || len(v.Members) == 0 {
-		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.out, r.errors)
+	r := proctest.Run(s.t, today.command(s.t, "parleyd", "status", "--json", "--data", s.dirs[0]))
+	if err := json.Unmarshal([]byte(r.Stdout), &v); err != nil || len(v.Members) == 0 {
+		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.Stdout, r.Stderr)
 	}
 	return v.Members[0].Accounts
 }
@@ -290,9 +221,9 @@ func (s *servers) accounts() uint64 {
 func (s *servers) level(version binaries, n int) (v status) {
 	s.t.Helper()
 	realnettest.Until(s.t, fmt.Sprintf("%d servers that hold the same", n), func() bool {
-		for i, r := range s.running {
-			if r != nil && r.hasEnded() {
-				s.t.Fatalf("%s has ended by itself, with exit code %d", filepath.Base(s.dirs[i]), r.cmd.ProcessState.ExitCode())
+		for i, p := range s.started {
+			if p != nil && !p.Running() && !s.stopped[i] {
+				s.t.Fatalf("%s has ended by itself, with exit code %d", filepath.Base(s.dirs[i]), p.Wait())
 			}
 		}
 		v = s.status(version)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -128,17 +129,17 @@ func (s *script) do(lines ...string) {
 		if name == "parleyd" {
 			cmd = s.commands.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
 		}
-		r := finish(s.t, cmd)
+		r := proctest.Run(s.t, cmd)
 		if name == "parleyd" && !strings.Contains(args, "--json") {
-			r.out = "" // text for people
+			r.Stdout = "" // text for people
 		}
 		s.keep(line, r)
 	}
 }
 
 // keep makes an answer comparable. A uid and the id of a room are positions in the log.
-func (s *script) keep(command string, r result) {
-	objects := objectsOf(s.t, r.out)
+func (s *script) keep(command string, r proctest.Result) {
+	objects := objectsOf(s.t, r.Stdout)
 	for _, object := range objects {
 		if uid, ok := object["uid"].(float64); ok {
 			s.uids[uid] = cmp.Or(s.uids[uid], float64(len(s.uids)+1))
@@ -169,7 +170,7 @@ func (s *script) keep(command string, r result) {
 			delete(object, "queued")
 		}
 	}
-	s.answers = append(s.answers, answer{command, r.code, objects})
+	s.answers = append(s.answers, answer{command, r.Code, objects})
 }
 
 // directScript has people do all that parley offers in every release.
@@ -204,14 +205,14 @@ func roomsScript(s *script) []answer {
 		"ada send bob once --id key", "ada send bob once --id key", "ada send bob other --id key",
 		"bob unread", "bob mark read #ops", "bob mark unread #ops 3", "bob unread", "bob read", "bob mark all-read", "bob unread",
 		"bob history #ops", "bob history #ops --before 4 --limit 1", "bob history #secret", "cleo history #secret")
-	s.keep("bob search first", result{out: s.who("bob").search("first")})
+	s.keep("bob search first", proctest.Result{Stdout: s.who("bob").search("first")})
 	s.do("bob search first --in #secret", "cleo block bob", "cleo block", "cleo send bob hello", "cleo unblock bob", "cleo unblock bob",
 		"ada room remove secret bob", "bob room leave ops", "ada room archive ops", "ada room list --mine", "ada audit",
 		"bob invite", "ada invite --uses 2", "bob user suspend cleo", "ada user suspend cleo", "cleo list", "cleo login cleo",
 		"ada user resume cleo", "ada user passwd cleo --password-file "+s.password, "ada user role bob admin",
 		"ada2 login ada --label phone", "ada2 room list",
 		"parleyd user delete cleo --yes", "ada list", "parleyd set registration invite", "dan signup dan")
-	s.keep("parleyd status", finish(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.addresses[0])))
+	s.keep("parleyd status", proctest.Run(s.t, s.commands.command(s.t, "parleyd", "status", "--json", "--server", s.cluster.addresses[0])))
 	return s.answers
 }
 

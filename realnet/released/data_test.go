@@ -124,8 +124,8 @@ func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) pers
 	}
 
 	// Dan deleted his account, and made another one on another device.
-	if r := who("home-dan").ends(77, "whoami"); !strings.Contains(r.errors, "not logged in") {
-		t.Errorf("dan's first device is told\n%s", r.errors)
+	if r := who("home-dan").ends(77, "whoami"); !strings.Contains(r.Stderr, "not logged in") {
+		t.Errorf("dan's first device is told\n%s", r.Stderr)
 	}
 	dan := who("home-dan2")
 	if got := dan.parley("whoami"); !strings.HasPrefix(got, "dan on ") {
@@ -167,19 +167,19 @@ func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) pers
 	// Dan is suspended. When he is let in again, his password works, and so does cleo's block.
 	dan := who("home-dan")
 	dan.ends(77, "whoami")
-	sameObjects(t, dan.ends(77, "login", "dan", "--password-file", password, "--json").out, `{"code":"E_SUSPENDED"}`)
+	sameObjects(t, dan.ends(77, "login", "dan", "--password-file", password, "--json").Stdout, `{"code":"E_SUSPENDED"}`)
 	ada.parley("user", "resume", "dan")
 	dan.parley("login", "dan", "--password-file", password)
-	sameObjects(t, cleo.try("send", "dan", "hello", "--json").out, `{"code":"E_BLOCKED"}`)
+	sameObjects(t, cleo.try("send", "dan", "hello", "--json").Stdout, `{"code":"E_BLOCKED"}`)
 
 	// The invite admits one person.
 	join := []string{"join", strings.TrimSpace(textOf(t, dir, "invite.txt")), "--password-file", password, "--json", "--name"}
 	sameObjects(t, who("home-eve").parley(append(join, "eve")...), `{"name":"eve","state":"signed up"}`)
-	sameObjects(t, who("home-fay").ends(77, append(join, "fay")...).out, `{"code":"E_NO_SUCH_INVITE"}`)
+	sameObjects(t, who("home-fay").ends(77, append(join, "fay")...).Stdout, `{"code":"E_NO_SUCH_INVITE"}`)
 
 	// max-body is 20000, although node.json has the founders' 16384.
 	ada.parley("send", "eve", strings.Repeat("x", 20000))
-	sameObjects(t, ada.try("send", "eve", strings.Repeat("x", 20001), "--json").out, `{"code":"E_TOO_LARGE"}`)
+	sameObjects(t, ada.try("send", "eve", strings.Repeat("x", 20001), "--json").Stdout, `{"code":"E_TOO_LARGE"}`)
 }
 
 // search returns the JSON of a search whose index had all of the log.

@@ -225,7 +225,7 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 		readAll := func() (all string) {
 			for _, home := range []string{"home-ada", "home-bob", "home-cleo"} {
 				for _, with := range conversations {
-					all += person{t: t, version: old, home: filepath.Join(dir, home), servers: s.addresses}.try("history", with, "--limit", "0").out
+					all += person{t: t, version: old, home: filepath.Join(dir, home), servers: s.addresses}.try("history", with, "--limit", "0").Stdout
 				}
 			}
 			return all

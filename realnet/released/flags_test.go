@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -25,8 +26,8 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 				t.Fatalf("%s %s is no command: is the help read rightly?", name, strings.Join(path, " "))
 			}
 			helpOf := func(b binaries) help {
-				r := finish(t, b.command(t, name, append(slices.Clip(path), "--help")...))
-				return parseHelp(r.out + r.errors)
+				r := proctest.Run(t, b.command(t, name, append(slices.Clip(path), "--help")...))
+				return parseHelp(r.Stdout + r.Stderr)
 			}
 			was, is := helpOf(old), helpOf(today)
 			commands, flags = commands+1, flags+len(was.flags)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -28,12 +29,12 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 		adas := talk(ada, "bob", filepath.Join(dir, "history"))
 		parleyd := func(want string, args ...string) string {
 			t.Helper()
-			r := finish(t, today.command(s.t, "parleyd", args...))
-			if !strings.Contains(r.out+r.errors, want) {
-				t.Fatalf("parleyd %q: exit code %d, want %q in\n%s", args, r.code, want, r.out+r.errors)
+			r := proctest.Run(t, today.command(s.t, "parleyd", args...))
+			if !strings.Contains(r.Stdout+r.Stderr, want) {
+				t.Fatalf("parleyd %q: exit code %d, want %q in\n%s", args, r.Code, want, r.Stdout+r.Stderr)
 			}
 			adas.more(10)
-			return r.out
+			return r.Stdout
 		}
 		for i := range 2 {
 			s.end(i, syscall.SIGTERM)

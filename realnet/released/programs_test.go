@@ -63,19 +63,13 @@ func (r release) builtToday(t *testing.T, name string) string {
 func (r release) runPrograms(t *testing.T, built, serverBuilt func(*testing.T, string) string) {
 	values := map[string]string{"DATA": r.unpack(t), "SERVER": filepath.Join(t.TempDir(), "n1"), "ADDRESS": realnettest.FreeAddresses(t, 1)[0]}
 	server := exec.Command(serverBuilt(t, "server"), values["SERVER"], values["ADDRESS"])
-	var said strings.Builder
-	server.Stderr = &said
 	in, err := server.StdinPipe()
-	if err == nil {
-		err = server.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
+	running := proctest.Start(t, server)
 	defer func() {
 		in.Close()
-		if err := server.Wait(); err != nil {
-			t.Errorf("server: %v\n%s", err, &said)
+		if code := running.Wait(); code != 0 {
+			t.Errorf("server: exit code %d", code)
 		}
 	}()
 	for _, p := range r.programs {
@@ -87,8 +81,8 @@ func (r release) runPrograms(t *testing.T, built, serverBuilt func(*testing.T, s
 		if p.want == "" {
 			p.want = textOf(t, "testdata", r.Commit, "programs", p.name, "output.txt")
 		}
-		if got := finish(t, exec.Command(built(t, p.name), args...)); got.code != 0 || got.out != p.want {
-			t.Errorf("%s: exit code %d\n%s%swant\n%s", p.name, got.code, got.out, got.errors, p.want)
+		if got := proctest.Run(t, exec.Command(built(t, p.name), args...)); got.Code != 0 || got.Stdout != p.want {
+			t.Errorf("%s: exit code %d\n%s%swant\n%s", p.name, got.Code, got.Stdout, got.Stderr, p.want)
 		}
 	}
 }

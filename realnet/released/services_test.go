@@ -17,6 +17,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/internal/webpush/pushtest"
@@ -88,7 +89,7 @@ func TestReleasedBuckets(t *testing.T) {
 		s = newServers(t, []string{filepath.Join(t.TempDir(), "n1")}, realnettest.FreeAddresses(t, 1))
 		restore := today.command(t, "parleyd", "backup", "restore", backupURL, "--name", "n1", "--data", s.dirs[0], "--peers", "n1="+s.addresses[0])
 		restore.Env = []string{"AWS_SHARED_CREDENTIALS_FILE=" + credentials}
-		succeed(t, restore)
+		proctest.Output(t, restore)
 		check(t, os.Link(credentials, filepath.Join(s.dirs[0], "bucket-credentials")))
 		ada = s.serve(today).person(today, "ada")
 		ada.parley("login", "ada")
@@ -145,10 +146,10 @@ func TestReleasedBotDirectory(t *testing.T) {
 		old, s, ada := startReleased(t, r)
 		dir, token := filepath.Join(t.TempDir(), "echo"), strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.dirs[0]))
 		ada.parley("send", "echo", "one")
-		succeed(t, exec.Command(r.builtThen(t, "echo"), dir, s.addresses[0], token))
+		proctest.Output(t, exec.Command(r.builtThen(t, "echo"), dir, s.addresses[0], token))
 		ada.parley("send", "echo", "two")
 		s.killAndUpgrade()
-		succeed(t, exec.Command(r.builtToday(t, "echo"), dir, "", ""))
+		proctest.Output(t, exec.Command(r.builtToday(t, "echo"), dir, "", ""))
 		sameObjects(t, ada.parley("history", "echo", "--json"), `{"body":"one"} {"body":"you said one"} {"body":"two"} {"body":"you said two"}`)
 	})
 }

@@ -42,9 +42,9 @@ func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) pers
 	sameObjects(t, cleo.parley("block", "--json"), `{"name":"dan","state":"blocked"}`)
 	sameObjects(t, cleo.search("typo"), `{"conv":"#ops","edited":true} {"hits":1}`)
 	who("home-dan").ends(77, "whoami")
-	sameObjects(t, who("home-dan").ends(77, "login", "dan", "--password-file", password, "--json").out, `{"code":"E_SUSPENDED"}`)
+	sameObjects(t, who("home-dan").ends(77, "login", "dan", "--password-file", password, "--json").Stdout, `{"code":"E_SUSPENDED"}`)
 	sameObjects(t, who("home-gil").parley("whoami", "--json"), `{"name":"gil","role":"guest"}`)
-	sameObjects(t, who("home-gil").try("history", "#ops", "--json").out, `{"code":"E_NO_SUCH_ROOM"}`)
+	sameObjects(t, who("home-gil").try("history", "#ops", "--json").Stdout, `{"code":"E_NO_SUCH_ROOM"}`)
 	who("home-eve").ends(77, "whoami")
 	sameObjects(t, cleo.search("xylophone"), `{"hits":0}`)
 
@@ -80,7 +80,7 @@ func tokensOf03(t *testing.T, dir string, who func(home string) person) {
 
 	password := passwordFile(t)
 	use := func(home string, code int, args ...string) string {
-		return who(home).ends(code, append(args, "--password-file", password, "--json")...).out
+		return who(home).ends(code, append(args, "--password-file", password, "--json")...).Stdout
 	}
 	sameObjects(t, use("home-fay", 0, "join", token("invite.txt"), "--name", "fay"), `{"name":"fay","state":"signed up"}`)
 	sameObjects(t, use("home-hal", 77, "join", token("invite.txt"), "--name", "hal"), `{"code":"E_NO_SUCH_INVITE"}`)

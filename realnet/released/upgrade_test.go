@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -189,8 +190,8 @@ func (s *servers) lead(version binaries, versions []binaries) {
 		case versions[leader] == version:
 			return true
 		case lowest == "n3":
-			if r := finish(s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.dirs[leader])); r.code != 0 {
-				s.t.Log(r.errors) // a server of 0.1 takes over, but cannot confirm it
+			if r := proctest.Run(s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.dirs[leader])); r.Code != 0 {
+				s.t.Log(r.Stderr) // a server of 0.1 takes over, but cannot confirm it
 			}
 		default:
 			if code := s.end(leader, syscall.SIGTERM); code != 0 {
@@ -321,8 +322,8 @@ func TestSnapshotBetweenVersions(t *testing.T) {
 				}
 				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.addresses[:2], ","),
 					"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
-				if r := finish(t, load); r.code != 0 {
-					t.Fatalf("parleybench: exit code %d\n%s%s", r.code, r.out, r.errors)
+				if r := proctest.Run(t, load); r.Code != 0 {
+					t.Fatalf("parleybench: exit code %d\n%s%s", r.Code, r.Stdout, r.Stderr)
 				}
 				realnettest.Until(t, "both to cut their logs", func() bool { // a leader keeps it a while for a peer that is away
 					return strings.Contains(s.log(0), "log compacted") && strings.Contains(s.log(1), "log compacted")

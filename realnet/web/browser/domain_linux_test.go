@@ -60,7 +60,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n1.serve("serve")
 	for _, m := range []*machine{n2, n3} {
 		m.serve("join", joinToken.FindString(out))
-		if log, _ := os.ReadFile(m.server.log); !hasAll(string(log), records(m)) {
+		if log := m.server.Log.String(); !hasAll(log, records(m)) {
 			t.Fatalf("join has not printed %q:\n%s", records(m), log)
 		}
 	}
@@ -157,7 +157,7 @@ func TestDomainWithBadInput(t *testing.T) {
 		t.Errorf("the metrics are:\n%s", metrics)
 	}
 	status, _ := m.parleydCommand("status", "--json").CombinedOutput()
-	if log, _ := os.ReadFile(m.server.log); !strings.Contains(string(status), `"not_after_ms"`) || strings.Contains(string(status)+string(log), "PRIVATE KEY") {
+	if log := m.server.Log.String(); !strings.Contains(string(status), `"not_after_ms"`) || strings.Contains(string(status)+log, "PRIVATE KEY") {
 		t.Errorf("status and log are:\n%s\n%s", status, log)
 	}
 

@@ -29,8 +29,8 @@ func TestReleasedDomain(t *testing.T) {
 
 		upgrade()
 		func() {
-			check(t, syscall.Kill(ca.pid, syscall.SIGSTOP))
-			defer func() { check(t, syscall.Kill(ca.pid, syscall.SIGCONT)) }()
+			ca.Signal(syscall.SIGSTOP)
+			defer func() { ca.Signal(syscall.SIGCONT) }()
 			m.serve("serve")
 			if !m.serves(teamName, nil).Equal(shared) || !m.serves(own, nil).Equal(its) {
 				t.Error("the server has other certificates than before the upgrade")

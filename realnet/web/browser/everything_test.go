@@ -341,22 +341,21 @@ func (c *mortalCluster) killLeaderDuring(what string, command *exec.Cmd, act fun
 	signalFollowers := func(signal syscall.Signal) {
 		for node, server := range c.servers {
 			if node != leader {
-				check(c.t, syscall.Kill(server.pid, signal))
+				server.Signal(signal)
 			}
 		}
 	}
-	var out strings.Builder
-	command.Stdout, command.Stderr = &out, &out
+	var running *proctest.Process
 	func() {
 		signalFollowers(syscall.SIGSTOP)
 		defer signalFollowers(syscall.SIGCONT)
-		check(c.t, command.Start())
+		running = proctest.Start(c.t, command)
 		act()
-		check(c.t, syscall.Kill(c.servers[leader].pid, syscall.SIGKILL))
+		c.servers[leader].Signal(syscall.SIGKILL)
 	}()
 	c.servers[leader].stop()
-	if err := command.Wait(); err != nil {
-		c.t.Fatalf("%v: %v\n%s", command.Args[1:], err, &out)
+	if code := running.Wait(); code != 0 {
+		c.t.Fatalf("%v: exit code %d", command.Args[1:], code)
 	}
 	c.servers[leader] = c.restart(leader)
 	c.t.Logf("kill -9 of the leader n%d, with %s unanswered; n%d takes over, and n%d starts again", leader, what, c.leader(), leader)
@@ -519,11 +518,7 @@ func (u terminal) start(args ...string) watcher {
 	return watcher{startCommand(u.t, u.command(args...))}
 }
 
-func (w watcher) output() string {
-	out, err := os.ReadFile(w.log)
-	check(w.t, err)
-	return string(out)
-}
+func (w watcher) output() string { return w.Log.String() }
 
 // hasPrinted ends the watch after the last message of a room's history, and gives what it has printed of rooms but #general. That
 // must be the history.

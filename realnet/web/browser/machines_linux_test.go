@@ -143,7 +143,7 @@ func (n *internet) newMachine(number int) *machine {
 	holder := exec.Command("sleep", "infinity")
 	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	m.holder = startCommand(n.t, holder)
-	run(n.t, "ip", "link", "add", m.name, "up", "master", "internet", "type", "veth", "peer", "name", "eth0", "netns", fmt.Sprint(m.holder.pid))
+	run(n.t, "ip", "link", "add", m.name, "up", "master", "internet", "type", "veth", "peer", "name", "eth0", "netns", fmt.Sprint(m.holder.Pid()))
 	n.t.Cleanup(func() { run(n.t, "ip", "link", "delete", m.name) })
 	out, err := m.command("sh", "-ec", "ip link set lo up; ip link set eth0 up; ip address add "+m.ip+"/24 dev eth0").CombinedOutput()
 	if err != nil {
@@ -153,7 +153,7 @@ func (n *internet) newMachine(number int) *machine {
 }
 
 func (m *machine) command(args ...string) *exec.Cmd {
-	return exec.Command("nsenter", append([]string{fmt.Sprintf("--net=/proc/%d/ns/net", m.holder.pid)}, args...)...)
+	return exec.Command("nsenter", append([]string{fmt.Sprintf("--net=/proc/%d/ns/net", m.holder.Pid())}, args...)...)
 }
 
 func (m *machine) parleydCommand(args ...string) *exec.Cmd {
@@ -188,7 +188,7 @@ func (m *machine) serve(args ...string) {
 
 // kill ends the server with kill -9.
 func (m *machine) kill() {
-	check(m.t, syscall.Kill(m.server.pid, syscall.SIGKILL))
+	m.server.Signal(syscall.SIGKILL)
 	m.server.stop()
 }
 

@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -60,7 +59,7 @@ func (s *site) startProxy(name string) {
 	cmd := exec.Command(tier.Tool(s.t, name), proxyArguments[name]...)
 	cmd.Dir, cmd.Env = s.data, append(os.Environ(), "HOME="+s.data, "XDG_CONFIG_HOME="+s.data, "XDG_DATA_HOME="+s.data)
 	proxy := startCommand(s.t, cmd)
-	s.t.Cleanup(func() { _ = syscall.Kill(proxy.pid, syscall.SIGKILL) }) // some would wait for open connections
+	s.t.Cleanup(func() { proxy.Kill() }) // some would wait for open connections
 	s.awaitPage()
 }
 

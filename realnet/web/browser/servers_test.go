@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"parley/core/chat"
@@ -41,10 +40,8 @@ func run(t testing.TB, name string, args ...string) string {
 
 // process is a program that runs until the test ends, or until stop.
 type process struct {
-	t    testing.TB
-	log  string
-	stop func()
-	pid  int
+	*proctest.Process
+	t testing.TB
 }
 
 func startProcess(t testing.TB, args ...string) *process {
@@ -52,35 +49,24 @@ func startProcess(t testing.TB, args ...string) *process {
 }
 
 func startCommand(t testing.TB, cmd *exec.Cmd) *process {
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	check(t, err)
-	defer log.Close()
-	cmd.Stdout, cmd.Stderr = log, log
-	check(t, cmd.Start())
-	p := &process{t, log.Name(), sync.OnceFunc(func() {
-		if cmd.Process.Signal(os.Interrupt) != nil {
-			_ = cmd.Process.Kill()
-		}
-		_ = cmd.Wait()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("%s %s:\n%s", filepath.Base(cmd.Path), cmd.Args[1], text[max(0, len(text)-1500):])
-		}
-	}), cmd.Process.Pid}
+	p := &process{proctest.Start(t, cmd), t}
 	t.Cleanup(p.stop)
 	return p
 }
 
+// stop is Ctrl+C, after which dev waits for its servers to end.
+func (p *process) stop() { p.Stop(os.Interrupt) }
+
 // says waits for output, and gives the pattern's group.
 func (p *process) says(pattern string) string {
 	p.t.Helper()
-	var found [][]byte
+	var found []string
 	re := regexp.MustCompile(pattern)
 	realnettest.Until(p.t, pattern, func() bool {
-		text, _ := os.ReadFile(p.log)
-		found = re.FindSubmatch(text)
+		found = re.FindStringSubmatch(p.Log.String())
 		return found != nil
 	})
-	return string(found[1])
+	return found[1]
 }
 
 // cluster is parleyd dev.

@@ -81,7 +81,7 @@ func (s *site) serve(node int, args ...string) {
 	args = append(args, "--data", s.dir(node), "--ballast", "0", "--metrics", "off")
 	p := startProcess(s.t, append(args, s.layout.flags(s.data, node)...)...)
 	s.servers[node] = p
-	s.pids.Store(node, p.pid)
+	s.pids.Store(node, p.Pid())
 	p.says("(in a browser)")
 }
 
@@ -97,7 +97,7 @@ func (s *site) sourceOf(process string) net.IP {
 }
 
 func (s *site) signal(node int, signal syscall.Signal) {
-	check(s.t, syscall.Kill(s.servers[node].pid, signal))
+	s.servers[node].Signal(signal)
 }
 
 // status gives the number of pages that are connected to a server, its leader, and its applied index. They are 0 if it is silent.

@@ -1,0 +1,157 @@
+package proctest
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// endWithin is how long a test waits for a process to end. It only keeps a failing test from hanging.
+const endWithin = 3 * time.Minute
+
+// Result is what a program did that has run to its end.
+type Result struct {
+	Code           int // -1 if a signal ended it
+	Stdout, Stderr string
+}
+
+// Run runs cmd to its end. It fails the test only if cmd does not start.
+func Run(t testing.TB, cmd *exec.Cmd) Result {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return Result{cmd.ProcessState.ExitCode(), stdout.String(), stderr.String()}
+}
+
+// Output runs a command that must succeed, and returns its standard output.
+func Output(t testing.TB, cmd *exec.Cmd) string {
+	t.Helper()
+	r := Run(t, cmd)
+	if r.Code != 0 {
+		t.Fatalf("%s: exit code %d\n%s%s", cmd, r.Code, r.Stdout, r.Stderr)
+	}
+	return r.Stdout
+}
+
+// Process is a program that runs beside a test.
+type Process struct {
+	Log *Log // its standard output, and its standard error unless the command has a writer for that
+
+	t     testing.TB
+	cmd   *exec.Cmd
+	ended chan struct{}
+}
+
+// Start starts cmd, and kills it when the test ends. A test that fails shows the end of the log.
+func Start(t testing.TB, cmd *exec.Cmd) *Process {
+	t.Helper()
+	return StartAfter(t, nil, cmd)
+}
+
+// StartAfter is Start for a program that replaces another, and continues its log. previous may be nil.
+func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
+	t.Helper()
+	p := &Process{Log: new(Log), t: t, cmd: cmd, ended: make(chan struct{})}
+	if previous != nil {
+		p.Log = previous.Log
+	}
+	cmd.Stdout = p.Log
+	if cmd.Stderr == nil {
+		cmd.Stderr = p.Log
+	}
+	cmd.WaitDelay = 10 * time.Second // a child that outlives the process may keep its output open
+	check(t, cmd.Start())
+	go func() { // ends with the process, for which the cleanup waits
+		_ = cmd.Wait() // the exit code tells
+		close(p.ended)
+	}()
+	t.Cleanup(func() {
+		if p.Kill(); t.Failed() && previous == nil { // the cleanups of its replacements have run
+			t.Logf("%s said:\n%s", cmd, p.Log.Tail())
+		}
+	})
+	return p
+}
+
+// Pid returns the id of the process.
+func (p *Process) Pid() int { return p.cmd.Process.Pid }
+
+// Running reports whether the process has not ended yet. A nil Process does not run.
+func (p *Process) Running() bool {
+	if p == nil {
+		return false
+	}
+	select {
+	case <-p.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+// Signal sends a signal, and fails the test if the process has ended.
+func (p *Process) Signal(signal os.Signal) {
+	p.t.Helper()
+	check(p.t, p.cmd.Process.Signal(signal))
+}
+
+// Wait waits for the process to end. It returns the exit code, or -1 if a signal ended it.
+func (p *Process) Wait() int {
+	p.t.Helper()
+	select {
+	case <-p.ended:
+	case <-time.After(endWithin):
+		p.t.Fatalf("%s does not end", p.cmd)
+	}
+	return p.cmd.ProcessState.ExitCode()
+}
+
+// Stop sends a signal unless the process has ended, and then waits as Wait does.
+func (p *Process) Stop(signal os.Signal) int {
+	p.t.Helper()
+	if p.cmd.Process.Signal(signal) != nil {
+		_ = p.cmd.Process.Kill() // Windows has no other signal
+	}
+	return p.Wait()
+}
+
+// Kill is Stop with SIGKILL.
+func (p *Process) Kill() int {
+	p.t.Helper()
+	return p.Stop(os.Kill)
+}
+
+// Log keeps what a program prints. Several goroutines may use it at once.
+type Log struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write appends to the log.
+func (l *Log) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+// String returns the whole log.
+func (l *Log) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+// Len returns the number of bytes in the log.
+func (l *Log) Len() int { return len(l.String()) }
+
+// Tail returns the end of the log, for the message of a failure.
+func (l *Log) Tail() string {
+	text := l.String()
+	return text[max(0, len(text)-6000):]
+}
