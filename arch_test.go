@@ -206,8 +206,37 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
-	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
-		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 internal/refpage cmd/internal/helppage cmd/internal/hinttest cmd/internal/slacktest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},
+	// Each package of the server program imports only those that stand above it here.
+	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
+		modules: "github.com/johannesboyne/gofakes3"},
+	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/shell cmd/internal/textio core/chat core/replica realnet realnet/sqlite",
+		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
+	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
+		"cmd/internal/overview core/chat core/raft core/replica core/row realnet realnet/wire",
+		modules: "github.com/spf13"},
+	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "cmd/internal/shell core/chat realnet realnet/web realnet/wire",
+		modules: "github.com/spf13"},
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
+		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
+		modules: "github.com/spf13 golang.org/x/term"},
+	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +
+		"cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
+		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
+		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},
+	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status storage") +
+		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
+		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust",
+		modules: "github.com/spf13 golang.org/x/term"},
+	{name: "cmd/parleyd/internal/serve", ours: inParleyd("cli status setup storage") +
+		"cmd/internal/shell core/chat core/replica realnet realnet/diary realnet/monitor realnet/progress realnet/web realnet/wire",
+		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
+	{name: "cmd/parleyd", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",
+		modules: "github.com/spf13", tests: inParleyd("servertest") +
+			"cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
+			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
+			"realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
+
 	{name: "cmd/parleysim", ours: "internal/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/pushmock"},
@@ -220,9 +249,10 @@ var rooms = []room{
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }
 
-// inRealnet, inParley and inSim write out the names of internal packages, each with a space behind it.
+// inRealnet, inParley, inParleyd and inSim write out the names of internal packages, each with a space behind it.
 func inRealnet(names string) string { return below("realnet/internal/", names) }
 func inParley(names string) string  { return below("cmd/parley/internal/", names) }
+func inParleyd(names string) string { return below("cmd/parleyd/internal/", names) }
 
 func inSim(names string) string { return below("sim/internal/", names) }
 
@@ -238,7 +268,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/refpage internal/proctest internal/tier cmd/internal/helppage cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing internal/refpage internal/proctest internal/tier cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/proctest"
@@ -78,7 +79,7 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	// Another entry stands there, or none is applied yet: that depends on when the old cluster stopped.
-	says(t, exitNo, "the log does not go on from", "verify", "--data", old.dirs[0], "--since", file+".next")
+	says(t, cli.ExitNo, "the log does not go on from", "verify", "--data", old.dirs[0], "--since", file+".next")
 }
 
 // follows demands that a server's rows are what its log makes of an earlier state.
@@ -106,7 +107,7 @@ func restored(t *testing.T, file string, n int) *servers {
 	}
 	token = strings.TrimSpace(token)
 	for i := 1; i < n; i++ {
-		says(t, exitConfig, "begins with a backup", "init", "--name", name(i), "--data", s.dirs[i], "--cluster", token)
+		says(t, cli.ExitConfig, "begins with a backup", "init", "--name", name(i), "--data", s.dirs[i], "--cluster", token)
 		code, _, stderr := outcome(t, "backup", "restore", file, "--name", name(i), "--data", s.dirs[i], "--cluster", token)
 		if code != 0 {
 			t.Fatalf("restore %s: %d %s", name(i), code, stderr)
@@ -165,13 +166,13 @@ func TestBackupRefusals(t *testing.T) {
 	s := found(t, 1, "--auth", "open")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "b")
-	says(t, exitUsage, "takes one FILE", "backup", "create", "--data", s.dirs[0])
-	says(t, exitUsage, "needs --data", "backup", "create", file)
-	says(t, exitConfig, "holds no server", "backup", "create", file, "--data", dir)
+	says(t, cli.ExitUsage, "takes one FILE", "backup", "create", "--data", s.dirs[0])
+	says(t, cli.ExitUsage, "needs --data", "backup", "create", file)
+	says(t, cli.ExitConfig, "holds no server", "backup", "create", file, "--data", dir)
 	if code, _, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0]); code != 0 { // nobody runs: from the store
 		t.Fatalf("backup of a server that does not run: %d %s", code, stderr)
 	}
-	says(t, exitConfig, "exists", "backup", "create", file, "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "exists", "backup", "create", file, "--data", s.dirs[0])
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -186,11 +187,11 @@ func TestBackupRefusals(t *testing.T) {
 		if err := os.WriteFile(path, bad, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		says(t, exitNo, what, "backup", "verify", path)
-		says(t, exitNo, what, "backup", "restore", path, "--name", "n1", "--data", filepath.Join(dir, "home"))
+		says(t, cli.ExitNo, what, "backup", "verify", path)
+		says(t, cli.ExitNo, what, "backup", "restore", path, "--name", "n1", "--data", filepath.Join(dir, "home"))
 	}
-	says(t, exitConfig, "choose another --data", "backup", "restore", file, "--name", "n1", "--data", s.dirs[0])
-	says(t, exitOK, "", "backup", "verify", file)
+	says(t, cli.ExitConfig, "choose another --data", "backup", "restore", file, "--name", "n1", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "", "backup", "verify", file)
 
 	// A founder of one restored cluster is not made of another backup.
 	_, token, _ := outcome(t, "backup", "restore", file, "--name", "n1", "--data", filepath.Join(dir, "n1"), "--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2")
@@ -199,7 +200,7 @@ func TestBackupRefusals(t *testing.T) {
 	if code, _, stderr := outcome(t, "backup", "create", second, "--data", other.dirs[0]); code != 0 {
 		t.Fatal(stderr)
 	}
-	says(t, exitConfig, "begins with backup", "backup", "restore", second, "--name", "n2", "--data", filepath.Join(dir, "n2"), "--cluster", strings.TrimSpace(token))
+	says(t, cli.ExitConfig, "begins with backup", "backup", "restore", second, "--name", "n2", "--data", filepath.Join(dir, "n2"), "--cluster", strings.TrimSpace(token))
 }
 
 // The log is listed without what people wrote, and every entry's place in the chain is checked.
@@ -209,8 +210,8 @@ func TestLogInspect(t *testing.T) {
 	defer ada.Close()
 	ada.Signup(t)
 	ada.Say(t, "ada", "nobody is to read this")
-	says(t, exitConfig, "in use", "log", "inspect", "--data", s.dirs[0])
-	says(t, exitConfig, "in use", "verify", "--deep", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "in use", "log", "inspect", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "in use", "verify", "--deep", "--data", s.dirs[0])
 	s.signal(0, syscall.SIGTERM)
 	s.wait(0)
 	code, out, stderr := outcome(t, "log", "inspect", "--data", s.dirs[0])
@@ -220,7 +221,7 @@ func TestLogInspect(t *testing.T) {
 	if strings.Contains(out, "nobody") {
 		t.Errorf("the log shows what people wrote:\n%s", out)
 	}
-	says(t, exitUsage, "--limit is -1", "log", "inspect", "--data", s.dirs[0], "--limit", "-1")
-	says(t, exitUsage, "needs --data", "log", "inspect")
-	says(t, exitUsage, "needs --data", "verify")
+	says(t, cli.ExitUsage, "--limit is -1", "log", "inspect", "--data", s.dirs[0], "--limit", "-1")
+	says(t, cli.ExitUsage, "needs --data", "log", "inspect")
+	says(t, cli.ExitUsage, "needs --data", "verify")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/realnettest"
@@ -17,7 +18,7 @@ func TestOperatorManagesBots(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	newToken := func(verb string) string {
 		var out, errs strings.Builder
-		if code := run([]string{"bot", verb, "echo", "--data", o.dir}, stdio{nil, &out, &errs}); code != exitOK {
+		if code := run([]string{"bot", verb, "echo", "--data", o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs}); code != cli.ExitOK {
 			t.Fatalf("bot %s: exit %d: %s", verb, code, &errs)
 		}
 		return strings.TrimSuffix(out.String(), "\n")
@@ -33,11 +34,11 @@ func TestOperatorManagesBots(t *testing.T) {
 	first, second := newToken("create"), newToken("token")
 	logsIn(first, replica.BadPassword)
 	logsIn(second, "")
-	o.sees("bot create echo", exitNo, "parleyd bot token echo")
-	o.sees("bot create a/b", exitUsage, "cannot be a bot's name")
-	o.sees("bot token nobody", exitNo, "no bot has that name")
-	o.sees("bot list --json", exitOK, `"has_token":true`)
-	o.sees("bot revoke echo", exitOK, "echo has no token")
-	o.sees("bot list", exitOK, "echo member offline no 0")
+	o.sees("bot create echo", cli.ExitNo, "parleyd bot token echo")
+	o.sees("bot create a/b", cli.ExitUsage, "cannot be a bot's name")
+	o.sees("bot token nobody", cli.ExitNo, "no bot has that name")
+	o.sees("bot list --json", cli.ExitOK, `"has_token":true`)
+	o.sees("bot revoke echo", cli.ExitOK, "echo has no token")
+	o.sees("bot list", cli.ExitOK, "echo member offline no 0")
 	logsIn(second, replica.BadPassword)
 }

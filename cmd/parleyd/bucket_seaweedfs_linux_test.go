@@ -18,6 +18,10 @@ import (
 	"testing"
 
 	"parley/cmd/internal/bucket"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/servertest"
+	"parley/cmd/parleyd/internal/status"
+	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/proctest"
@@ -37,7 +41,7 @@ type seaweed struct {
 func newSeaweed(t *testing.T) *seaweed {
 	s := &seaweed{t: t, dir: t.TempDir()}
 	identities := fmt.Sprintf(`{"identities": [{"name": "parley", "actions": ["Admin", "Read", "Write", "List"],
-		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, bucketKey, bucketSecret)
+		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, servertest.BucketKey, servertest.BucketSecret)
 	if err := os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(identities), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +89,7 @@ func (s *seaweed) open(prefix string) *bucket.Bucket {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	keys := map[string]string{"AWS_ACCESS_KEY_ID": bucketKey, "AWS_SECRET_ACCESS_KEY": bucketSecret}
+	keys := map[string]string{"AWS_ACCESS_KEY_ID": servertest.BucketKey, "AWS_SECRET_ACCESS_KEY": servertest.BucketSecret}
 	return bucket.Open(at, bucket.Credentials{Getenv: func(name string) string { return keys[name] }})
 }
 
@@ -124,7 +128,7 @@ func (u *bucketUser) serve(i int, flags ...string) {
 func (u *bucketUser) runs(code int, want string, args ...string) string {
 	u.t.Helper()
 	cmd := parleyd(args...)
-	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+bucketKey, "AWS_SECRET_ACCESS_KEY="+bucketSecret)
+	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+servertest.BucketKey, "AWS_SECRET_ACCESS_KEY="+servertest.BucketSecret)
 	said, _ := cmd.CombinedOutput() // the code says it
 	if fmt.Fprintf(u.said, "%s", said); cmd.ProcessState.ExitCode() != code || !bytes.Contains(said, []byte(want)) {
 		u.t.Fatalf("%s: exit %d, want %d and %q:\n%s", args, cmd.ProcessState.ExitCode(), code, want, said)
@@ -132,12 +136,12 @@ func (u *bucketUser) runs(code int, want string, args ...string) string {
 	return string(said)
 }
 
-func (u *bucketUser) until(what string, fact func(*view) bool) {
+func (u *bucketUser) until(what string, fact func(*status.View) bool) {
 	u.t.Helper()
 	keys, _ := realnet.ReadKeys(u.dirs[0])
 	realnettest.Until(u.t, what, func() bool {
-		v := lookWith(u.t.Context(), u.addresses, keys)
-		return v.Files != nil && !slices.ContainsFunc(v.Members, func(m memberView) bool { return m.Files == nil || m.Files.Scanning }) && fact(v)
+		v := status.AskWithKeys(u.t.Context(), u.addresses, keys)
+		return v.Files != nil && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files == nil || m.Files.Scanning }) && fact(v)
 	})
 }
 
@@ -198,34 +202,34 @@ func TestWithSeaweedFS(t *testing.T) {
 	for i := range u.dirs {
 		u.serve(i)
 	}
-	u.until("the newest level", func(v *view) bool { return v.Level == uint32(chat.NewestLevel) })
+	u.until("the newest level", func(v *status.View) bool { return v.Level == uint32(chat.NewestLevel) })
 	u.connect(2, func(token [32]byte) chat.Command { return chat.Signup{Name: "bob", Token: token} })
 	u.connect(1, func(token [32]byte) chat.Command { return chat.Signup{Name: "ann", Token: token} })
 	files := []sentFile{u.send(1), u.send(700 << 10), u.send(700 << 10), u.send(9 << 20)} // a backup sends the last in two parts
 
 	t.Log("a wrong secret is refused, and servers without credentials are named")
 	choose := []string{"files", "bucket", s3.url + "/files", "--data", u.dirs[0]}
-	giveCredentials(t, u.dirs[0], bucketSecret+"wrong")
-	u.runs(exitNo, "the secret key is wrong", choose...)
-	giveCredentials(t, u.dirs[0], bucketSecret)
-	u.runs(exitOK, "all need credentials", choose...)
-	u.until("n3 to miss its credentials", func(v *view) bool { return v.Members[2].Files.BucketError != "" })
-	u.runs(exitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.dirs[0])
-	giveCredentials(t, u.dirs[1], bucketSecret)
-	giveCredentials(t, u.dirs[2], bucketSecret)
+	servertest.GiveCredentials(t, u.dirs[0], servertest.BucketSecret+"wrong")
+	u.runs(cli.ExitNo, "the secret key is wrong", choose...)
+	servertest.GiveCredentials(t, u.dirs[0], servertest.BucketSecret)
+	u.runs(cli.ExitOK, "all need credentials", choose...)
+	u.until("n3 to miss its credentials", func(v *status.View) bool { return v.Members[2].Files.BucketError != "" })
+	u.runs(cli.ExitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.dirs[0])
+	servertest.GiveCredentials(t, u.dirs[1], servertest.BucketSecret)
+	servertest.GiveCredentials(t, u.dirs[2], servertest.BucketSecret)
 
 	t.Log("files move, the caches stay bounded, and evicted files can be downloaded")
 	files = append(files, u.send(700<<10))
-	small := func(v *view) bool {
-		return v.Files.InBucket == int64(len(files)) && !slices.ContainsFunc(v.Members, func(m memberView) bool { return m.Files.HeldBytes > testCache })
+	small := func(v *status.View) bool {
+		return v.Files.InBucket == int64(len(files)) && !slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files.HeldBytes > testCache })
 	}
 	u.until("all files in the bucket, and small caches", small)
 	u.downloads(files...)
 	u.until("small caches again", small)
 	for _, dir := range u.dirs {
-		realnettest.Until(t, "a small folder of files", func() bool { return storeSize(filepath.Join(dir, "files")) <= testCache })
+		realnettest.Until(t, "a small folder of files", func() bool { return storage.DirSize(filepath.Join(dir, "files")) <= testCache })
 	}
-	u.until("no server to complain", func(v *view) bool { return v.printBucket(u.said) })
+	u.until("no server to complain", func(v *status.View) bool { return v.PrintBucket(u.said) })
 
 	t.Log("unsend deletes the object")
 	gone := files[1]
@@ -238,25 +242,25 @@ func TestWithSeaweedFS(t *testing.T) {
 	t.Log("a scheduled backup goes to the bucket, with its files")
 	u.kill(2)
 	u.serve(2, "--backups", s3.url+"/backups")
-	u.until("a backup", func(v *view) bool { return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0 })
-	u.runs(exitOK, "good", "backup", "schedule", "--data", u.dirs[2])
-	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(exitUsage, "name one", "backup", "verify", s3.url+"/backups"))
-	u.runs(exitOK, "files: 4 files", "backup", "verify", url)
+	u.until("a backup", func(v *status.View) bool { return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0 })
+	u.runs(cli.ExitOK, "good", "backup", "schedule", "--data", u.dirs[2])
+	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "name one", "backup", "verify", s3.url+"/backups"))
+	u.runs(cli.ExitOK, "files: 4 files", "backup", "verify", url)
 	later := u.send(100)
 
 	t.Log("a cluster that is restored on a bare machine changes nothing in the bucket")
 	r := &bucketUser{servers: &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")},
 		running: make([]*proctest.Process, 1)}, said: u.said}
 	filesBefore, backupsBefore := s3.objects("files"), s3.objects("backups")
-	r.runs(exitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.dirs[0], "--peers", "n1="+r.addresses[0])
-	giveCredentials(t, r.dirs[0], bucketSecret)
+	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.dirs[0], "--peers", "n1="+r.addresses[0])
+	servertest.GiveCredentials(t, r.dirs[0], servertest.BucketSecret)
 	r.serve(0)
 	r.connect(3, func(token [32]byte) chat.Command { return chat.Login{Name: "ann", Token: token, Takeover: true} })
 	r.downloads(files...)
 	own, unsent := r.send(100), files[0]
 	r.unsend(unsent)
-	r.until("its own copy of an unsent file to go", func(v *view) bool { return v.Members[0].Files.Held == int64(len(files)) })
-	r.runs(exitUsage, "DELETES", "confirm-restore", "--data", r.dirs[0])
+	r.until("its own copy of an unsent file to go", func(v *status.View) bool { return v.Members[0].Files.Held == int64(len(files)) })
+	r.runs(cli.ExitUsage, "DELETES", "confirm-restore", "--data", r.dirs[0])
 	if now := s3.objects("files"); !slices.Equal(now, filesBefore) {
 		t.Errorf("the bucket had %v, and has %v", filesBefore, now)
 	}
@@ -264,7 +268,7 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("once confirmed it takes the files over, but leaves its ancestor's backups")
 	u.killAll()
-	r.runs(exitOK, "confirmed", "confirm-restore", "--yes", "--data", r.dirs[0])
+	r.runs(cli.ExitOK, "confirmed", "confirm-restore", "--yes", "--data", r.dirs[0])
 	realnettest.Until(t, "the bucket to follow", func() bool { return s3.has("files", own) && !s3.has("files", unsent) && !s3.has("files", later) })
 	r.kill(0)
 	r.serve(0, "--backups", s3.url+"/backups", "--backup-keep=1")
@@ -272,7 +276,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	if now := s3.objects("backups"); len(now) != len(backupsBefore)+2 { // a backup, and one new file
 		t.Errorf("the backups were %v, and are %v", backupsBefore, now)
 	}
-	r.runs(exitOK, "files: 4 files", "backup", "verify", url)
+	r.runs(cli.ExitOK, "files: 4 files", "backup", "verify", url)
 
 	t.Log("without the bucket uploads fail with the reason, and nothing else does")
 	cached := r.send(100)
@@ -284,8 +288,8 @@ func TestWithSeaweedFS(t *testing.T) {
 	fmt.Fprintln(u.said, err)
 	r.do(chat.Send{To: "bob", Body: "the chat goes on"})
 	r.downloads(cached)
-	r.runs(exitNo, "connection refused", "status", "--json", "--data", r.dirs[0])
-	r.until("no file to be lost", func(v *view) bool { return v.Files.Lost == 0 })
+	r.runs(cli.ExitNo, "connection refused", "status", "--json", "--data", r.dirs[0])
+	r.until("no file to be lost", func(v *status.View) bool { return v.Files.Lost == 0 })
 
 	t.Log("no output and no backup has the credentials")
 	file := filepath.Join(t.TempDir(), "backup")
@@ -294,7 +298,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	for _, server := range append(u.running, r.running...) {
 		all = append(all, server.Log.String()...)
 	}
-	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(bucketSecret)) || bytes.Contains(all, []byte(bucketKey)) {
+	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(servertest.BucketSecret)) || bytes.Contains(all, []byte(servertest.BucketKey)) {
 		t.Errorf("the credentials were shown, or there is no backup: %v", err)
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/internal/backupfiles"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/servertest"
+	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -22,9 +24,9 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 		"backup restore URL --name n1 --data DIR/new",
 	} {
 		var said bytes.Buffer
-		args := strings.Fields(strings.NewReplacer("URL", "http://key:"+bucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
-		code := run(args, stdio{strings.NewReader(""), &said, &said})
-		if code != exitUsage || strings.Contains(said.String(), bucketSecret[:5]) || !strings.Contains(said.String(), "must not hold credentials") {
+		args := strings.Fields(strings.NewReplacer("URL", "http://key:"+servertest.BucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
+		code := run(args, cli.Stdio{In: strings.NewReader(""), Out: &said, Err: &said})
+		if code != cli.ExitUsage || strings.Contains(said.String(), servertest.BucketSecret[:5]) || !strings.Contains(said.String(), "must not hold credentials") {
 			t.Errorf("%s: exit %d: %s", command, code, &said)
 		}
 	}
@@ -33,79 +35,55 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 // A bucket is chosen only if the server can use it. A cluster that has inherited it asks first, also after off.
 func TestFilesBucketCommand(t *testing.T) {
 	t.Parallel()
-	s3, credentials := newFakeS3(t), t.TempDir()
-	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: bucketOpener(credentials)})
+	s3, credentials := servertest.NewFakeS3(t), t.TempDir()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-	o, choose := operator{t: t, dir: c.Dir(0)}, "files bucket "+s3.url+"?region=test"
-	giveCredentials(t, credentials, "")
-	o.sees(choose, exitNo, "has no AWS_SECRET_ACCESS_KEY")
-	giveCredentials(t, credentials, bucketSecret)
-	o.sees("files bucket "+s3.url+"ter?region=test", exitNo, "there is no such bucket")
-	s3.refuses.Store("DELETE")
-	o.sees(choose, exitNo, "access is denied")
-	s3.refuses.Store("")
-	o.sees("files bucket", exitOK, filesOnDisks)
-	o.sees(choose, exitOK, "files are kept in the bucket")
-	o.sees("files bucket", exitOK, "in the folder parley-")
-	o.sees("confirm-restore", exitOK, "nothing waits")
+	o, choose := operator{t: t, dir: c.Dir(0)}, "files bucket "+s3.URL+"?region=test"
+	servertest.GiveCredentials(t, credentials, "")
+	o.sees(choose, cli.ExitNo, "has no AWS_SECRET_ACCESS_KEY")
+	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	o.sees("files bucket "+s3.URL+"ter?region=test", cli.ExitNo, "there is no such bucket")
+	s3.Refuses.Store("DELETE")
+	o.sees(choose, cli.ExitNo, "access is denied")
+	s3.Refuses.Store("")
+	o.sees("files bucket", cli.ExitOK, "files are kept on the servers' disks")
+	o.sees(choose, cli.ExitOK, "files are kept in the bucket")
+	o.sees("files bucket", cli.ExitOK, "in the folder parley-")
+	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
 
 	inherit := func() {
-		if _, err := realnet.Operate(patient(t), o.dir, chat.SetBucket{URL: s3.url + "?region=test", Epoch: c.Birth.Epoch + 1}); err != nil {
+		if _, err := realnet.Operate(patient(t), o.dir, chat.SetBucket{URL: s3.URL + "?region=test", Epoch: c.Birth.Epoch + 1}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	inherit()
-	o.sees("files bucket", exitOK, "only reads there")
-	o.sees("confirm-restore", exitUsage, "DELETES each file")
-	o.sees("confirm-restore --yes", exitOK, "confirmed")
-	o.sees("confirm-restore", exitOK, "nothing waits")
+	o.sees("files bucket", cli.ExitOK, "only reads there")
+	o.sees("confirm-restore", cli.ExitUsage, "DELETES each file")
+	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
+	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
 	inherit()
-	o.sees("files bucket off", exitOK, filesOnDisks)
-	o.sees(choose, exitUsage, "add --replaces-old-cluster")
-	o.sees(choose+" --replaces-old-cluster", exitOK, "files are kept in the bucket")
-	o.sees(choose, exitOK, "files are kept in the bucket")
+	o.sees("files bucket off", cli.ExitOK, "files are kept on the servers' disks")
+	o.sees(choose, cli.ExitUsage, "add --replaces-old-cluster")
+	o.sees(choose+" --replaces-old-cluster", cli.ExitOK, "files are kept in the bucket")
+	o.sees(choose, cli.ExitOK, "files are kept in the bucket")
 	inherit()
-	o.sees("files bucket "+s3.url+"/other?region=test --replaces-old-cluster", exitOK, "until all have moved")
-}
-
-// Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in the server's directory.
-func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
-	t.Parallel()
-	s3, data := newFakeS3(t), t.TempDir()
-	giveCredentials(t, data, bucketSecret)
-	file := chat.File{ID: 1, Size: 1, Sum: sha256.Sum256([]byte("x"))}
-	b, err := openBucket(data, s3.url+"/backups?region=test")
-	if err == nil {
-		err = b.Put(t.Context(), "parley-files/01/"+file.Key().String(), 1, strings.NewReader("x"))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"", "/monday.backup", "/parley-files"} {
-		from := fileSources{data: data}
-		if err := from.addNamed(t.Context(), []string{s3.url + "/backups" + name + "?region=test"}); err != nil {
-			t.Fatal(err)
-		}
-		if missing, err := backupfiles.Copy(t.Context(), "", []chat.File{file}, from.list, backupfiles.Discard); len(missing) > 0 || err != nil {
-			t.Errorf("backups%s: %v, %v", name, missing, err)
-		}
-	}
+	o.sees("files bucket "+s3.URL+"/other?region=test --replaces-old-cluster", cli.ExitOK, "until all have moved")
 }
 
 // A bucket that can be read but not written fails uploads with the reason, and status has it. Later uploads work, and clear it.
 func TestRefusedUploadShowsInStatus(t *testing.T) {
 	t.Parallel()
-	s3, credentials := newFakeS3(t), t.TempDir()
-	giveCredentials(t, credentials, bucketSecret)
-	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: bucketOpener(credentials)})
+	s3, credentials := servertest.NewFakeS3(t), t.TempDir()
+	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.url+"?region=test", exitOK, "")
+	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")
 	ann, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer ann.Close()
-	s3.refuses.Store("PUT")
+	s3.Refuses.Store("PUT")
 	if r, err := ann.Do(patient(t), chat.Signup{Name: "ann", Token: sha256.Sum256([]byte{0: 1, 31: 0})}, "a long password"); err != nil || r.Code != "" {
 		t.Fatal(r.Code, err)
 	}
@@ -114,7 +92,7 @@ func TestRefusedUploadShowsInStatus(t *testing.T) {
 		t.Fatalf("the upload ends with %v", err)
 	}
 	c.Until("status to have the reason", func() bool { return strings.Contains(c.Status(0).GetFiles().GetBucketError(), "access is denied") })
-	s3.refuses.Store("")
+	s3.Refuses.Store("")
 	if _, err := ann.Upload(patient(t), upload); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/session"
 	"parley/internal/tier"
@@ -69,7 +70,7 @@ func TestCatchUp(t *testing.T) {
 	s.wait(late)
 	begun = time.Now()
 	s.start(late)
-	realnettest.Until(t, "it answers", func() bool { return look(patient(t), s.addresses).Up == 3 })
+	realnettest.Until(t, "it answers", func() bool { return status.Ask(patient(t), s.addresses).Up == 3 })
 	t.Logf("started again, it answers after %v and %v of processor", time.Since(begun).Round(time.Millisecond), s.processor(late))
 	for i, peak := range peaks {
 		if peak > catchUpMemory {
@@ -87,7 +88,7 @@ func (s *servers) caughtUp(late int) func(int64) bool {
 			s.t.Errorf("%s does not catch up", name(late))
 			return true
 		}
-		v := look(patient(s.t), s.addresses)
+		v := status.Ask(patient(s.t), s.addresses)
 		if goal == 0 {
 			goal = v.Index
 		}

@@ -2,10 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
@@ -23,7 +24,7 @@ func TestAPersonSettlesADraw(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
 	s.killWhenLevel()
-	says(t, exitNo, "nothing is condemned", "condemn", "--data", s.dirs[0])
+	says(t, cli.ExitNo, "nothing is condemned", "condemn", "--data", s.dirs[0])
 	for i, dir := range s.dirs {
 		goAstray(t, dir, uint64(i))
 	}
@@ -32,10 +33,10 @@ func TestAPersonSettlesADraw(t *testing.T) {
 		_, _, stderr := outcome(t, "status", "--data", s.dirs[0])
 		return strings.Contains(stderr, "parleyd condemn")
 	})
-	says(t, exitConfig, "in use", "condemn", "--data", s.dirs[1])
+	says(t, cli.ExitConfig, "in use", "condemn", "--data", s.dirs[1])
 	s.kill(1)
 	s.kill(2)
-	says(t, exitNo, "its rows are wrong: the log, replayed on an empty cluster, gives", "verify", "--deep", "--data", s.dirs[1])
+	says(t, cli.ExitNo, "its rows are wrong: the log, replayed on an empty cluster, gives", "verify", "--deep", "--data", s.dirs[1])
 	for _, wrong := range []int{1, 2} {
 		if code, out, stderr := outcome(t, "condemn", "--data", s.dirs[wrong]); code != 0 || !strings.Contains(out, "n1 has all of it") {
 			t.Fatalf("%d %s%s", code, out, stderr)
@@ -44,7 +45,7 @@ func TestAPersonSettlesADraw(t *testing.T) {
 	s.start(1)
 	s.start(2)
 	s.level()
-	realnettest.Until(t, "health, once all have compared again", func() bool { return look(context.Background(), s.addresses).Health == "ok" })
+	realnettest.Until(t, "health, once all have compared again", func() bool { return status.Ask(context.Background(), s.addresses).Health == "ok" })
 	for i := range s.dirs {
 		s.kill(i)
 	}
@@ -119,31 +120,4 @@ func holdsAstray(t *testing.T, dir string, n uint64) (holds bool) {
 		t.Fatal(err)
 	}
 	return holds
-}
-
-// Who could not give back what this server's log has no more is no reason to condemn its rows.
-func TestWhoIsAnHeir(t *testing.T) {
-	h := &realnet.Home{ID: 1}
-	sound := memberView{ID: "n2", State: "follower", Durable: 100}
-	for _, c := range []struct {
-		name string
-		make func(v *view, m *memberView)
-		why  string // empty: it is one
-	}{
-		{"it has all", func(*view, *memberView) {}, ""},
-		{"it is down", func(_ *view, m *memberView) { m.State = "down" }, "n2 does not answer"},
-		{"it is condemned", func(_ *view, m *memberView) { m.State, m.Quarantine = "quarantined", "condemned" }, "n2 is quarantined itself"},
-		{"its log has holes", func(_ *view, m *memberView) { m.State, m.Mending = "mending", "rot" }, "n2 is mending itself"},
-		{"it is far behind", func(_ *view, m *memberView) { m.Durable = 99 }, "n2 has the first 99 entries, and this log begins after 100"},
-		{"it is this one", func(_ *view, m *memberView) { m.ID = "n1" }, "no other server answers"},
-		{"it is of another cluster", func(v *view, _ *memberView) { v.ID = "77" }, "no other server answers"},
-	} {
-		v, m := &view{ID: fmt.Sprintf("%x", h.Cluster)}, sound
-		c.make(v, &m)
-		v.Members = []memberView{m}
-		heir, err := findHeir(h, v, 100)
-		if c.why == "" && (heir != "n2" || err != nil) || c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why)) {
-			t.Errorf("%s: heir %q, %v", c.name, heir, err)
-		}
-	}
 }

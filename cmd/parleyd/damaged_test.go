@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/tier"
@@ -64,8 +65,8 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	}
 	before := contents(t, s.dirs[0])
 	file := filepath.Join(t.TempDir(), "b")
-	says(t, exitDisk, "--damaged", "backup", "create", file, "--data", s.dirs[0])
-	says(t, exitDisk, fmt.Sprintf("store %q", filepath.Join(s.dirs[0], "store")), "backup", "create", file, "--data", s.dirs[0])
+	says(t, cli.ExitDisk, "--damaged", "backup", "create", file, "--data", s.dirs[0])
+	says(t, cli.ExitDisk, fmt.Sprintf("store %q", filepath.Join(s.dirs[0], "store")), "backup", "create", file, "--data", s.dirs[0])
 	code, out, stderr := outcome(t, "backup", "create", file, "--data", s.dirs[0], "--damaged")
 	if code != 0 {
 		t.Fatalf("%d\n%s%s", code, out, stderr)
@@ -81,7 +82,7 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	if after := contents(t, s.dirs[0]); !maps.Equal(before, after) {
 		t.Errorf("the server's directory was\n%v\nand is\n%v", before, after)
 	}
-	says(t, exitDisk, "--damaged", "serve", "--data", s.dirs[0])
+	says(t, cli.ExitDisk, "--damaged", "serve", "--data", s.dirs[0])
 
 	next := restored(t, file, 2)
 	next.startAll()

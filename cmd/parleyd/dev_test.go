@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -40,7 +42,7 @@ func (d *devRun) says(text string) {
 	realnettest.Until(d.t, text, func() bool { return strings.Contains(d.Log.String(), text) })
 }
 
-func (d *devRun) up() int { return look(context.Background(), d.addresses).Up }
+func (d *devRun) up() int { return status.Ask(context.Background(), d.addresses).Up }
 
 func (d *devRun) end(how syscall.Signal) int {
 	d.t.Helper()
@@ -80,7 +82,7 @@ func TestDev(t *testing.T) {
 		t.Errorf("%d servers stopped in order, want 2", n)
 	}
 
-	says(t, exitConfig, "other settings", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
+	says(t, cli.ExitConfig, "other settings", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
 	again := startDev(t, data, addresses)
 	again.says("chat with")
 	ada.Say(t, "ada", "again")
@@ -96,7 +98,7 @@ func TestDev(t *testing.T) {
 	if err := os.Rename(filepath.Join(data, "n2"), filepath.Join(data, "away")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, exitConfig, "n2 is gone", "dev", "--data", data, "--peers", d.peers)
+	says(t, cli.ExitConfig, "n2 is gone", "dev", "--data", data, "--peers", d.peers)
 }
 
 // An earlier dev was ended while it made the servers' directories: the next one makes the rest.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -31,7 +33,7 @@ func TestBadDomainFlags(t *testing.T) {
 		"--domain a.test --domain-listen 443":                                  "want host:port",
 		"--domain a.test --web :443":                                           "its address is --domain-listen",
 	} {
-		says(t, exitUsage, want, append([]string{"init", "--data", dir}, strings.Fields(flags)...)...)
+		says(t, cli.ExitUsage, want, append([]string{"init", "--data", dir}, strings.Fields(flags)...)...)
 	}
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("the directory was made")
@@ -53,12 +55,12 @@ func TestDomainOfInit(t *testing.T) {
 		})
 	}
 	serve("domain chat.example.test, with certificates from https://127.0.0.1:1/dir")
-	says(t, exitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.dirs[0])
 	s.kill(0)
 	serve("domain next.test, with certificates from https://127.0.0.1:1/dir")
 	s.kill(0)
 	serve("has no domain", "--domain", "off")
-	says(t, exitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.dirs[0])
+	says(t, cli.ExitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.dirs[0])
 }
 
 // A domain waits for feature level 7, also through a restart, and does not put that in force.
@@ -79,8 +81,8 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 	s.logs(0, "the domain chat.example.test waits for parleyd upgrade")
 	s.kill(0)
 	serve()
-	says(t, exitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.dirs[0])
-	says(t, exitOK, "in force", "upgrade", "--data", s.dirs[0])
+	says(t, cli.ExitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "in force", "upgrade", "--data", s.dirs[0])
 	s.logs(0, "set the domain to chat.example.test")
 }
 
@@ -91,18 +93,18 @@ func TestDomainInADrill(t *testing.T) {
 	t.Parallel()
 	s, file := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir"), filepath.Join(t.TempDir(), "backup")
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off", "--ballast", "0"))
-	realnettest.Until(t, "the cluster to take the domain", func() bool { return !holds(s.dirs[0], "domain-request.json") })
+	realnettest.Until(t, "the cluster to take the domain", func() bool { return !cli.Exists(s.dirs[0], "domain-request.json") })
 	o := operator{t: t, dir: s.dirs[0]}
-	o.sees("domain", exitOK, "n1 does not serve the domain")
+	o.sees("domain", cli.ExitOK, "n1 does not serve the domain")
 	s.kill(0)
-	o.sees("backup create "+file, exitOK, "")
-	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", exitOK, "For a drill, start it with --web off")
+	o.sees("backup create "+file, cli.ExitOK, "")
+	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK, "For a drill, start it with --web off")
 
-	if err := remember(o.dir, remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {
+	if err := setup.Remember(o.dir, setup.Remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {
 		t.Fatal(err)
 	}
-	o.sees("recover --trial --advertise "+realnettest.FreeAddresses(t, 1)[0], exitOK, "--web off is remembered")
-	if r, err := recall(o.dir); r["web"] != off || r["metrics"] != "" {
+	o.sees("recover --trial --advertise "+realnettest.FreeAddresses(t, 1)[0], cli.ExitOK, "--web off is remembered")
+	if r, err := setup.Recall(o.dir); r["web"] != setup.Off || r["metrics"] != "" {
 		t.Errorf("the drill remembers %v, %v", r, err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/proctest"
@@ -78,72 +79,72 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	seq := eve.Say(t, chat.General, "private insult").Result.Seq
 	ada.does(chat.ReportMessage{In: chat.Where{Name: chat.General}, Seq: seq, Reason: "private reason"})
 
-	o.sees("retention 0 --yes", exitUsage, "or off to keep everything")
-	o.sees("retention ops 30s --yes", exitUsage, "is no retention")
-	o.sees("retention ops --yes", exitUsage, "needs a retention")
-	o.sees("retention nowhere 30 --yes", exitNo, `no room "#nowhere"`)
-	o.sees(fmt.Sprintf("retention general:%d 30 --yes", old), exitNo, "no room")
-	o.sees("retention 30", exitUsage, "add --yes")
-	o.sees("set retention 30", exitUsage, "parleyd retention DAYS")
-	o.sees("retention --json", exitOK, `{"retention_sec":0,"rooms":[],"v":1}`)
-	o.sees("retention 30 --yes", exitOK, "Nothing is that old yet")
-	o.sees("retention 60", exitOK, "the cluster erases messages and files after 60 days")
-	o.sees("retention ops off", exitOK, "#ops keeps everything")
-	o.sees("retention ops cluster", exitUsage, "erased after 60 days")
-	o.sees("retention #OPS 7d --yes --json", exitOK, `"retention_sec":604800,"room":"#ops"`)
-	o.sees("retention", exitOK, "after 60 days #ops erases messages and files after 7 days")
-	o.sees("retention general", exitOK, "#general follows the cluster's retention, which is 60 days")
-	o.sees("room list", exitOK, "owners: ada retention: 7 days")
-	o.sees("set take-back always", exitOK, "take-back is always")
+	o.sees("retention 0 --yes", cli.ExitUsage, "or off to keep everything")
+	o.sees("retention ops 30s --yes", cli.ExitUsage, "is no retention")
+	o.sees("retention ops --yes", cli.ExitUsage, "needs a retention")
+	o.sees("retention nowhere 30 --yes", cli.ExitNo, `no room "#nowhere"`)
+	o.sees(fmt.Sprintf("retention general:%d 30 --yes", old), cli.ExitNo, "no room")
+	o.sees("retention 30", cli.ExitUsage, "add --yes")
+	o.sees("set retention 30", cli.ExitUsage, "parleyd retention DAYS")
+	o.sees("retention --json", cli.ExitOK, `{"retention_sec":0,"rooms":[],"v":1}`)
+	o.sees("retention 30 --yes", cli.ExitOK, "Nothing is that old yet")
+	o.sees("retention 60", cli.ExitOK, "the cluster erases messages and files after 60 days")
+	o.sees("retention ops off", cli.ExitOK, "#ops keeps everything")
+	o.sees("retention ops cluster", cli.ExitUsage, "erased after 60 days")
+	o.sees("retention #OPS 7d --yes --json", cli.ExitOK, `"retention_sec":604800,"room":"#ops"`)
+	o.sees("retention", cli.ExitOK, "after 60 days #ops erases messages and files after 7 days")
+	o.sees("retention general", cli.ExitOK, "#general follows the cluster's retention, which is 60 days")
+	o.sees("room list", cli.ExitOK, "owners: ada retention: 7 days")
+	o.sees("set take-back always", cli.ExitOK, "take-back is always")
 
-	o.sees("room delete ops", exitUsage, "erases 2 messages")
-	o.sees("room delete ops --confirm op", exitUsage, "is not the name")
-	o.sees("room delete nowhere --confirm nowhere", exitNo, "no room")
-	o.sees("room delete general --confirm general", exitNo, "cannot be deleted")
+	o.sees("room delete ops", cli.ExitUsage, "erases 2 messages")
+	o.sees("room delete ops --confirm op", cli.ExitUsage, "is not the name")
+	o.sees("room delete nowhere --confirm nowhere", cli.ExitNo, "no room")
+	o.sees("room delete general --confirm general", cli.ExitNo, "cannot be deleted")
 	ada.finds("#ops", "private plan", true)
-	o.sees("room delete ops --confirm #Ops", exitOK, "#ops is deleted, with 2 messages")
+	o.sees("room delete ops --confirm #Ops", cli.ExitOK, "#ops is deleted, with 2 messages")
 	ada.finds("#ops", "private plan", false)
-	o.sees("room delete ops --confirm ops", exitNo, "#ops is archived")
-	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), exitOK, fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
+	o.sees("room delete ops --confirm ops", cli.ExitNo, "#ops is archived")
+	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), cli.ExitOK, fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
 
-	begun, err := operateFor(patient(t), o.dir, chat.BeginImport{Source: "C1", Name: "#plans"})
+	begun, err := cli.OperateFor(patient(t), o.dir, chat.BeginImport{Source: "C1", Name: "#plans"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.sees("room delete plans --confirm plans", exitNo, "#plans is still being imported")
-	o.sees("room archive plans", exitNo, "#plans is still being imported")
-	o.sees(fmt.Sprintf("room delete plans:%d --confirm plans", begun.Conversation), exitOK, "#plans is deleted")
+	o.sees("room delete plans --confirm plans", cli.ExitNo, "#plans is still being imported")
+	o.sees("room archive plans", cli.ExitNo, "#plans is still being imported")
+	o.sees(fmt.Sprintf("room delete plans:%d --confirm plans", begun.Conversation), cli.ExitOK, "#plans is deleted")
 
-	o.sees("user delete eve --erase --yes", exitUsage, "--confirm eve")
-	o.sees("user delete eve --erase --confirm ada", exitUsage, "is not the name")
-	o.sees("user delete eve --confirm eve", exitUsage, "need --erase")
-	o.sees("user delete nobody --erase --confirm nobody", exitNo, "no account has had the name")
+	o.sees("user delete eve --erase --yes", cli.ExitUsage, "--confirm eve")
+	o.sees("user delete eve --erase --confirm ada", cli.ExitUsage, "is not the name")
+	o.sees("user delete eve --confirm eve", cli.ExitUsage, "need --erase")
+	o.sees("user delete nobody --erase --confirm nobody", cli.ExitNo, "no account has had the name")
 	whoami, err := eve.Query(t.Context(), replica.Whoami{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	firstEve := fmt.Sprint("eve:", whoami.Identity.UID)
-	o.sees("user delete eve --yes", exitOK, "eve is deleted")
+	o.sees("user delete eve --yes", cli.ExitOK, "eve is deleted")
 	signUp(t, "eve", c.Addresses()).Say(t, chat.General, "a namesake")
-	o.sees("user delete eve --erase --confirm eve", exitOK, "what it wrote is erased")
+	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "what it wrote is erased")
 	ada.finds(chat.General, "a namesake", false)
-	o.sees("user delete eve --erase --confirm eve", exitNo, "erased already") // a repeated command spares the first eve
+	o.sees("user delete eve --erase --confirm eve", cli.ExitNo, "erased already") // a repeated command spares the first eve
 	ada.finds(chat.General, "private insult", true)
-	o.sees("user delete eve --erase --deleted --confirm eve", exitUsage, "--confirm "+firstEve)
-	o.sees("user delete eve --erase --deleted --confirm "+firstEve, exitOK, "is deleted already")
+	o.sees("user delete eve --erase --deleted --confirm eve", cli.ExitUsage, "--confirm "+firstEve)
+	o.sees("user delete eve --erase --deleted --confirm "+firstEve, cli.ExitOK, "is deleted already")
 	ada.finds(chat.General, "private insult", false)
-	o.sees("user delete eve --erase --deleted --confirm "+firstEve, exitNo, "erased already")
-	o.sees("status", exitOK, "may still hold erased data: n1 ")
+	o.sees("user delete eve --erase --deleted --confirm "+firstEve, cli.ExitNo, "erased already")
+	o.sees("status", cli.ExitOK, "may still hold erased data: n1 ")
 
 	file := filepath.Join(t.TempDir(), "backup")
-	o.sees("backup create "+file, exitOK, "verified")
+	o.sees("backup create "+file, cli.ExitOK, "verified")
 	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
-	next.sees("backup restore --name n1 "+file, exitOK, "Erase them again; see docs/operating/erasure.md warning: the backup's retention takes effect")
+	next.sees("backup restore --name n1 "+file, cli.ExitOK, "Erase them again; see docs/operating/erasure.md warning: the backup's retention takes effect")
 	c.Stop(0)
-	o.sees("backup create --damaged "+file+"2", exitOK, "the retention of some rooms: the cluster's own is turned off")
+	o.sees("backup create --damaged "+file+"2", cli.ExitOK, "the retention of some rooms: the cluster's own is turned off")
 	var listed strings.Builder
-	code := run([]string{"log", "inspect", "--limit", "0", "--data", o.dir}, stdio{nil, &listed, &listed})
-	if both := listed.String() + log.String(); code != exitOK || strings.Contains(both, "private ") ||
+	code := run([]string{"log", "inspect", "--limit", "0", "--data", o.dir}, cli.Stdio{In: nil, Out: &listed, Err: &listed})
+	if both := listed.String() + log.String(); code != cli.ExitOK || strings.Contains(both, "private ") ||
 		!strings.Contains(listed.String(), "reportmessage") || !strings.Contains(log.String(), "erased the account eve") {
 		t.Errorf("exit %d:\n%s", code, both)
 	}
@@ -156,9 +157,9 @@ func TestErasingWaitsForUpgrade(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	signUp(t, "eve", c.Addresses())
 	for _, command := range []string{"retention 30 --yes", "room delete ops --confirm ops", "user delete eve --erase --confirm eve", "set take-back always"} {
-		o.sees(command, exitNo, "parleyd upgrade")
+		o.sees(command, cli.ExitNo, "parleyd upgrade")
 	}
-	o.sees("user list", exitOK, "eve member")
-	o.sees("upgrade", exitOK, "erases nothing that a person can still read")
-	o.sees("retention", exitOK, "the cluster keeps everything")
+	o.sees("user list", cli.ExitOK, "eve member")
+	o.sees("upgrade", cli.ExitOK, "erases nothing that a person can still read")
+	o.sees("retention", cli.ExitOK, "the cluster keeps everything")
 }

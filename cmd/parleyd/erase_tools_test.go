@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
@@ -57,8 +60,8 @@ func TestToolsDuringSweeps(t *testing.T) {
 	c.Upgraded()
 	o, ada := operator{t: t, dir: c.Dir(0)}, writeForSweeps(t, c)
 	gate.shut.Store(true)
-	o.sees("room delete doomed --confirm doomed", exitOK, "is deleted")
-	o.sees("user delete eve --erase --confirm eve", exitOK, "is erased")
+	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "is deleted")
+	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "is erased")
 	all, lastDeletion := c.Status(0).GetErasure().GetToDelete(), uint64(0)
 	stages := []struct {
 		name    string
@@ -122,26 +125,26 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	c.Level()
 	live, scratch := operator{t: t, dir: c.Dir(0)}, t.TempDir()
-	live.sees("files", exitOK, "no file is lost")
-	live.sees("verify", exitOK, "each with the right SHA-256")
-	live.sees("backup create "+filepath.Join(scratch, "live"), exitOK, "verified")
-	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch, "live"), exitOK, "brings back")
+	live.sees("files", cli.ExitOK, "no file is lost")
+	live.sees("verify", cli.ExitOK, "each with the right SHA-256")
+	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "verified")
+	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch, "live"), cli.ExitOK, "brings back")
 	for i, how := range []string{"", "--damaged"} {
 		o, address := operator{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}, realnettest.FreeAddresses(t, 1)
 		copyRunning(t, live.dir, o.dir)
 		if how == "" {
-			o.sees("verify", exitOK, "sound")
-			o.sees("verify --deep", exitOK, "the rows match the log")
-			o.sees("log inspect", exitOK, "eraseuser")
+			o.sees("verify", cli.ExitOK, "sound")
+			o.sees("verify --deep", cli.ExitOK, "the rows match the log")
+			o.sees("log inspect", cli.ExitOK, "eraseuser")
 		}
-		o.sees("backup create "+o.dir+".backup "+how, exitOK, either(how == "", "verified", "nothing is known to be missing"))
-		o.sees("recover --trial --advertise "+address[0]+" "+how, exitOK, "recovered: n1")
+		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK, cli.Either(how == "", "verified", "nothing is known to be missing"))
+		o.sees("recover --trial --advertise "+address[0]+" "+how, cli.ExitOK, "recovered: n1")
 		s := &servers{t: t, addresses: address, dirs: []string{o.dir}, running: make([]*proctest.Process, 1)}
-		s.launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics", off, "--web", off))
+		s.launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics", setup.Off, "--web", setup.Off))
 		realnettest.Until(t, "the purge", func() bool {
-			_, keys, _, _ := new(statusFlags).serversOf(o.dir)
-			v := lookWith(t.Context(), address, keys)
-			return v.Leader != "" && v.Erasure != nil && !slices.ContainsFunc(v.Erasure.MayHold, func(h holding) bool {
+			keys, _ := realnet.ReadKeys(o.dir)
+			v := status.AskWithKeys(t.Context(), address, keys)
+			return v.Leader != "" && v.Erasure != nil && !slices.ContainsFunc(v.Erasure.MayHold, func(h status.Holding) bool {
 				return h.Reason != "before_recover" && h.Reason != "files"
 			})
 		})
@@ -155,7 +158,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		again.finds("#doomed", string(chat.NoSuchRoom), true)
 		again.Close()
 		s.kill(0)
-		o.sees("verify --deep", exitOK, "its log begins after entry")
+		o.sees("verify --deep", cli.ExitOK, "its log begins after entry")
 	}
 }
 

@@ -18,7 +18,9 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/internal/slackexport"
 	"parley/cmd/internal/slacktest"
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/tier"
@@ -97,11 +99,11 @@ func (s *exportSite) post(hash chat.InviteHash, text string) {
 }
 
 // export gives the zip, and what --json has printed.
-func (s *exportSite) export(flags ...string) (file string, result exportResult) {
+func (s *exportSite) export(flags ...string) (file string, result slackexport.Summary) {
 	s.t.Helper()
 	file = filepath.Join(s.t.TempDir(), "export.zip")
 	var out, errs bytes.Buffer
-	if code := run(append([]string{"export", file, "--json", "--data", s.o.dir}, flags...), stdio{nil, &out, &errs}); code != exitOK {
+	if code := run(append([]string{"export", file, "--json", "--data", s.o.dir}, flags...), cli.Stdio{In: nil, Out: &out, Err: &errs}); code != cli.ExitOK {
 		s.t.Fatalf("export: exit %d:\n%s%s", code, &out, &errs)
 	}
 	s.must(json.Unmarshal(out.Bytes(), &result))
@@ -167,13 +169,13 @@ func TestExport(t *testing.T) {
 
 	file, _ := s.export()
 	zipHas(t, file, "public words", "public bytes", "!regretted", "!private.", "!private ", "!#private", "!private/", "!dms.json")
-	s.o.sees("export "+file, exitConfig, "never written over")
-	s.o.sees("export "+filepath.Join(file, "a.zip"), exitConfig, "is a file, not a directory")
-	s.o.sees("export - --json", exitUsage, "give one")
-	s.o.sees("export "+file+".2 --private", exitOK, "1 account, 1 public room, 1 private room, 1 direct conversation, 3 messages, 2 files (25 B)")
+	s.o.sees("export "+file, cli.ExitConfig, "never written over")
+	s.o.sees("export "+filepath.Join(file, "a.zip"), cli.ExitConfig, "is a file, not a directory")
+	s.o.sees("export - --json", cli.ExitUsage, "give one")
+	s.o.sees("export "+file+".2 --private", cli.ExitOK, "1 account, 1 public room, 1 private room, 1 direct conversation, 3 messages, 2 files (25 B)")
 	zipHas(t, file+".2", "private words", "private bytes", "#private", "!regretted")
 
-	s.o.sees("user role ada admin", exitOK, "")
+	s.o.sees("user role ada admin", cli.ExitOK, "")
 	r, err := ada.Query(patient(t), replica.ListActions{})
 	s.must(err)
 	if got := fmt.Sprint(r.Actions); strings.Count(got, "exported") != 2 || !strings.Contains(got, "exported 1 public room") || !strings.Contains(got, "3 conversations, with all private") {
@@ -188,9 +190,9 @@ func TestExportRefusals(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
 	c.Leader()
 	o, dir := operator{t: t, dir: c.Dir(0)}, t.TempDir()
-	o.sees("export "+filepath.Join(dir, "a.zip"), exitNo, "parleyd upgrade")
+	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNo, "parleyd upgrade")
 	c.Stop(0)
-	o.sees("export "+filepath.Join(dir, "a.zip"), exitNobody, "start it: parleyd serve")
+	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNobody, "start it: parleyd serve")
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("%v are left", left)
 	}
@@ -210,9 +212,9 @@ func TestExportWithoutAFile(t *testing.T) {
 	}))
 	file := filepath.Join(t.TempDir(), "a.zip")
 	var out bytes.Buffer
-	code := run([]string{"export", file, "--data", s.o.dir}, stdio{nil, &out, &out})
+	code := run([]string{"export", file, "--data", s.o.dir}, cli.Stdio{In: nil, Out: &out, Err: &out})
 	// The server gives the file up as lost before or during the export.
-	if said := out.String(); !strings.Contains(said, `not exported: file "damaged.txt" of message 1 in "general"`) || (code == exitOK) != strings.Contains(said, "it is lost") {
+	if said := out.String(); !strings.Contains(said, `not exported: file "damaged.txt" of message 1 in "general"`) || (code == cli.ExitOK) != strings.Contains(said, "it is lost") {
 		t.Errorf("exit %d:\n%s", code, said)
 	}
 	zipHas(t, file, "damaged.txt", "second bytes", "!first bytes")
@@ -238,7 +240,7 @@ func (s *exportSite) fillForExport() {
 		return id
 	}
 	say := func(by member, to, text string) uint64 { return by.Say(t, to, text).Result.Seq }
-	s.o.sees("user role gil guest", exitOK, "")
+	s.o.sees("user role gil guest", cli.ExitOK, "")
 	ada.does(chat.SetProfile{Parts: chat.ProfileName | chat.ProfileTitle, DisplayName: "Ada Lovelace", Title: "Countess & <analyst>"})
 	say(cy, chat.General, "hello all")
 
@@ -302,8 +304,8 @@ func (s *exportSite) fillForExport() {
 	bob.does(chat.Unsend{In: in("ada"), Seq: say(bob, "ada", "erased in private")})
 	say(ada, "ada", "note to self")
 	say(dan, "ada", "goodbye")
-	s.o.sees("user delete dan --yes", exitOK, "")
-	s.o.sees("user delete eve --erase --confirm eve", exitOK, "")
+	s.o.sees("user delete dan --yes", cli.ExitOK, "")
+	s.o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "")
 	newDan := signUp(t, "dan", s.Addresses())
 	say(newDan, "ada", "another dan")
 }
@@ -360,7 +362,7 @@ func (s *exportSite) describe(reader member, author string, m *chat.Message) str
 // importedFrom is a new cluster that has imported a zip.
 func importedFrom(t *testing.T, file string) *exportSite {
 	s := newExportSite(t, 1)
-	s.o.sees("import slack "+file, exitOK, "")
+	s.o.sees("import slack "+file, cli.ExitOK, "")
 	return s
 }
 
@@ -390,7 +392,7 @@ func TestExportRoundTrip(t *testing.T) {
 	want := old.readBy(readers...)
 	file, result := old.export("--private")
 	zipHas(t, file, "!erased", "!$token$")
-	t.Logf("%v; %d lines are compared", result.Summary, len(want))
+	t.Logf("%v; %d lines are compared", result, len(want))
 	if *keepExport != "" {
 		summary, _ := json.Marshal(result)
 		content, err := os.ReadFile(file)
@@ -445,39 +447,8 @@ func TestExportOfAnImport(t *testing.T) {
 	}
 	want := first.readBy(readers...)
 	file, result := first.export("--private")
-	t.Logf("%v; %d lines are compared", result.Summary, len(want))
+	t.Logf("%v; %d lines are compared", result, len(want))
 	if list := differences(want, importedFrom(t, file).readBy(readers...)); len(list) > 0 || result.Messages == 0 {
 		t.Errorf("the second cluster differs:\n%s", strings.Join(list, "\n"))
-	}
-}
-
-// An imported group had an ada who is deleted. The export names her, and not the ada who lives here and would get to read the group.
-func TestExportNamesNoNamesakeInAGroup(t *testing.T) {
-	state, index := chat.New(chat.DefaultSettings()), uint64(1)
-	apply := func(cmd chat.Command) chat.Result {
-		var out chat.Outcome
-		index++
-		if state.ApplyInternal(chat.Stamp{Index: index, Level: chat.NewestLevel}, cmd, &out); out.Result.Code != chat.OK {
-			t.Fatalf("%+v: %s", cmd, out.Result.Code)
-		}
-		state.Flush(out.Effects)
-		return out.Result
-	}
-	operate := func(cmd chat.Command) chat.Result {
-		return apply(chat.ByOperator{Seq: state.OperatorSeq() + 1, Command: cmd})
-	}
-	account := func(name string, role chat.ImportRole) chat.UID {
-		return operate(chat.ImportAccount{Source: fmt.Sprint(index), Name: name, Role: role}).UID
-	}
-	apply(chat.Raise{Level: chat.NewestLevel})
-	members := []chat.UID{account("ada", chat.AsDeleted), account("bob", chat.AsMember), account("cy", chat.AsMember)}
-	account("ada", chat.AsMember)
-	group := operate(chat.BeginImport{Source: "G", Name: "#group", Private: true}).Conversation
-	apply(chat.ImportMessage{Conversation: group, Seq: 1, Mark: "1", Author: members[0], Date: 1, Body: "private"})
-	operate(chat.FinishImport{Conversation: group, Members: members})
-
-	from, _, _ := (&exportRows{state: state}).source(t.Context(), true)
-	if got := from.Conversations[len(from.Conversations)-1]; got.ID != group || !slices.Equal(got.Members, members) {
-		t.Errorf("the export has %+v, want the members %v", got, members)
 	}
 }

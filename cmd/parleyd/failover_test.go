@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/tier"
@@ -184,7 +185,7 @@ func (w *watchful) dial(leader int) {
 
 func (w *watchful) currentTerm() uint64 {
 	w.s.leader()
-	return look(context.Background(), w.s.addresses).Term
+	return status.Ask(context.Background(), w.s.addresses).Term
 }
 
 func (w *watchful) say() {
@@ -275,7 +276,7 @@ func TestT05StopAllStartAll(t *testing.T) {
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(50)
-	before := s.level()
+	before := s.digest()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		for i := range s.running {
 			s.signal(i, sig)
@@ -287,7 +288,7 @@ func TestT05StopAllStartAll(t *testing.T) {
 		}
 		s.startAll()
 		// A new leader opens its term with an entry that changes nothing.
-		if after := s.level(); after != before {
+		if after := s.digest(); after != before {
 			t.Errorf("digest %s before, %s after %v", before, after, sig)
 		}
 	}

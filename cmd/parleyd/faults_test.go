@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/proctest"
@@ -54,7 +56,7 @@ func hangDisk(t *testing.T, tooLong bool) {
 	})
 	c.say(20)
 	if tooLong {
-		if code := s.wait(victim); code != exitDisk || !strings.Contains(s.running[victim].Log.Tail(), "the disk has not answered for 20s") {
+		if code := s.wait(victim); code != cli.ExitDisk || !strings.Contains(s.running[victim].Log.Tail(), "the disk has not answered for 20s") {
 			t.Errorf("it ended with %d", code)
 		}
 		s.start(victim)
@@ -101,7 +103,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatalf("%s ended", name(i))
 		}
 	}
-	if code != exitNo || !strings.Contains(stderr, "Make room there") {
+	if code != cli.ExitNo || !strings.Contains(stderr, "Make room there") {
 		t.Errorf("status: %d\n%s%s", code, out, stderr)
 	}
 	c.checkHistory()
@@ -206,7 +208,7 @@ func (c *conversation) fillUntilSaid(s *servers) (code int, out, stderr string) 
 	for range 50 {
 		c.fill()
 		code, out, stderr = outcome(c.t, "status", "--data", s.dirs[0])
-		if code != exitNoQuorum && (strings.Contains(out, "SHORT") || strings.Contains(out, "FULL")) { // a full leader hands over
+		if code != cli.ExitNoQuorum && (strings.Contains(out, "SHORT") || strings.Contains(out, "FULL")) { // a full leader hands over
 			return code, out, stderr
 		}
 	}
@@ -221,7 +223,7 @@ func (s *servers) space(i int, want string) {
 }
 
 func (s *servers) hasSpace(i int, want string) bool {
-	for _, m := range look(context.Background(), s.addresses).Members {
+	for _, m := range status.Ask(context.Background(), s.addresses).Members {
 		if m.ID == name(i) && m.State != "down" && m.Space == want {
 			return true
 		}

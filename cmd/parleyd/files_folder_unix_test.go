@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,12 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/servertest"
+	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
-	"parley/realnet/backup"
 	"parley/realnet/realnettest"
 )
 
@@ -48,16 +49,16 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 	s.kill(0)
 	folder := a.linkFiles(s.dirs[0])
 	address := realnettest.FreeAddresses(t, 1)[0]
-	says(t, exitConfig, "files is a link", "recover", "--trial", "--advertise", address, "--data", a.copyOf(s.dirs[0]))
-	says(t, exitConfig, "files is a link", "recover", "--data", a.copyOf(s.dirs[0]))
+	says(t, cli.ExitConfig, "files is a link", "recover", "--trial", "--advertise", address, "--data", a.copyOf(s.dirs[0]))
+	says(t, cli.ExitConfig, "files is a link", "recover", "--data", a.copyOf(s.dirs[0]))
 	copied := a.copyOf(s.dirs[0])
 	if _, err := realnet.OpenServer(realnet.ServerConfig{Dir: copied}); err == nil || !strings.Contains(err.Error(), "belongs to another") {
 		t.Fatalf("the copy opens with %v", err)
 	}
-	says(t, exitConfig, filepath.Join("files", "owner.json"), "serve", "--data", copied)
+	says(t, cli.ExitConfig, filepath.Join("files", "owner.json"), "serve", "--data", copied)
 
 	a.must(errors.Join(os.Remove(filepath.Join(copied, "files")), os.CopyFS(filepath.Join(copied, "files"), os.DirFS(folder))))
-	says(t, exitOK, "kept 1 file", "recover", "--trial", "--advertise", address, "--data", copied)
+	says(t, cli.ExitOK, "kept 1 file", "recover", "--trial", "--advertise", address, "--data", copied)
 
 	a.must(os.Rename(s.dirs[0], s.dirs[0]+"-renamed"))
 	s.dirs[0] += "-renamed"
@@ -77,14 +78,14 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	a.s.killAll()
 	folder, linked, second := t.TempDir(), t.TempDir(), t.TempDir()
 	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")), os.Symlink(folder, filepath.Join(second, "files"))))
-	says(t, exitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
-	says(t, exitConfig, "there is data already", "backup", "restore", file, "--name", "n1", "--data", second)
-	if !holds(copyIn(folder, f), "") {
+	says(t, cli.ExitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
+	says(t, cli.ExitConfig, "there is data already", "backup", "restore", file, "--name", "n1", "--data", second)
+	if !cli.Exists(copyIn(folder, f), "") {
 		t.Error("the file is not in the prepared folder")
 	}
 
 	next := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*proctest.Process, 1), dirs: []string{t.TempDir()}}
-	says(t, exitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.dirs[0], "--peers", "n1="+next.addresses[0], "--without-files")
+	says(t, cli.ExitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.dirs[0], "--peers", "n1="+next.addresses[0], "--without-files")
 	next.startAll()
 	a.moveTo(next)
 	a.until(0, "parleyd files lost ID", "status")
@@ -97,24 +98,14 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	a.compare()
 }
 
-// A restore says before it copies anything that the files do not fit, and what to do.
-func TestRestoreRefusesFilesThatDoNotFit(t *testing.T) {
-	dir, b := filepath.Join(t.TempDir(), "new", "n1"), &backup.Backup{}
-	b.Files = []chat.File{{ID: 1, Size: math.MaxInt64 / 2, State: chat.FileStored}}
-	_, err := restoreWithFiles(t.Context(), b, dir, realnet.Home{}, new(fileSources))
-	if exit, is := errors.AsType[*exitError](err); !is || exit.code != exitDisk || !strings.Contains(exit.hint, "--without-files") || holds(filepath.Dir(dir), "") {
-		t.Errorf("it ends with %v", err)
-	}
-}
-
 // bucketAlbum is a cluster of one in this process, with a file in a bucket.
-func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.Cluster, s3 *fakeS3, f chat.File) {
+func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.Cluster, s3 *servertest.FakeS3, f chat.File) {
 	t.Parallel()
-	s3, credentials := newFakeS3(t), t.TempDir()
-	giveCredentials(t, credentials, bucketSecret)
-	c = realnettest.Start(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: bucketOpener(credentials)})
+	s3, credentials := servertest.NewFakeS3(t), t.TempDir()
+	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	c = realnettest.Start(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-	says(t, exitOK, "", "files", "bucket", s3.url+"?region=test", "--data", c.Dir(0))
+	says(t, cli.ExitOK, "", "files", "bucket", s3.URL+"?region=test", "--data", c.Dir(0))
 	a = &album{t: t, content: map[chat.FileID][]byte{}}
 	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
 	a.must(err)
@@ -129,16 +120,16 @@ func bucketAlbum(t *testing.T, tuning replica.Config) (a *album, c *realnettest.
 func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 	tier.Slow(t)
 	a, c, s3, f := bucketAlbum(t, replica.Config{})
-	s3.refuses.Store("GET")
+	s3.Refuses.Store("GET")
 	a.must(os.Remove(a.copyOn(0, f)))
-	says(t, exitOK, "files: 0 files", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitOK, "files: 0 files", "verify", "--data", c.Dir(0))
 	c.Stop(0)
-	says(t, exitOK, "not checked: 1 file in the bucket", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitOK, "not checked: 1 file in the bucket", "verify", "--data", c.Dir(0))
 	c.Restart(0)
-	says(t, exitOK, "", "files", "bucket", "off", "--data", c.Dir(0))
-	says(t, exitNo, "no good copy of 1 file", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitOK, "", "files", "bucket", "off", "--data", c.Dir(0))
+	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", c.Dir(0))
 	c.Stop(0)
-	says(t, exitNo, "lacks a good copy of 1 file", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitNo, "lacks a good copy of 1 file", "verify", "--data", c.Dir(0))
 }
 
 // A copy of a server's directory deletes nothing in the bucket, and says how a directory that was only moved gets that right back.
@@ -148,8 +139,8 @@ func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	outside, err := realnet.ReadOutside(patient(t), c.Dir(0))
 	a.must(err)
 	credentials := t.TempDir()
-	giveCredentials(t, credentials, bucketSecret)
-	folder, err := bucketOpener(credentials)(outside.Bucket.Place())
+	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	folder, err := storage.BucketOpener(credentials)(outside.Bucket.Place())
 	a.must(err)
 	objects := func() int {
 		listed, err := folder.List(patient(t), f.Key().String())
@@ -165,7 +156,7 @@ func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 		return strings.Contains(strings.Join(c.Status(0).GetWarnings(), ""), "deletes nothing in the bucket") || objects() == 0
 	})
 	if objects() == 0 {
-		t.Fatalf("the copy has deleted the object in %s", s3.url)
+		t.Fatalf("the copy has deleted the object in %s", s3.URL)
 	}
 	c.Stop(0)
 	a.must(os.Remove(filepath.Join(c.Dir(0), "contact.json")))

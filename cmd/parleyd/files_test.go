@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"parley/cmd/internal/backupfiles"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
@@ -31,7 +33,7 @@ func newAlbum(t *testing.T, servers int) *album {
 	t.Parallel()
 	a := &album{t: t, content: map[chat.FileID][]byte{}}
 	s := cluster(t, servers)
-	realnettest.Until(t, "the level of files", func() bool { return look(t.Context(), s.addresses).Level >= uint32(chat.Teams) })
+	realnettest.Until(t, "the level of files", func() bool { return status.Ask(t.Context(), s.addresses).Level >= uint32(chat.Teams) })
 	a.use(s, chat.Signup{Name: "ada"})
 	return a
 }
@@ -129,7 +131,7 @@ func (a *album) until(i int, want string, args ...string) string {
 	}()
 	realnettest.Until(a.t, want, func() bool {
 		var out bytes.Buffer
-		run(append(args, "--data", a.s.dirs[i]), stdio{strings.NewReader(""), &out, &out})
+		run(append(args, "--data", a.s.dirs[i]), cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &out})
 		said = out.String()
 		return strings.Contains(said, want)
 	})
@@ -149,22 +151,22 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.untilEverywhere(2)
 	a.until(2, "stored: 3 files (3.1 MiB)", "status")
 	good, stopped := filepath.Join(dir, "good"), filepath.Join(dir, "stopped")
-	says(t, exitOK, "files: 3 files (3.1 MiB)", "backup", "create", good, "--data", s.dirs[1])
+	says(t, cli.ExitOK, "files: 3 files (3.1 MiB)", "backup", "create", good, "--data", s.dirs[1])
 
 	s.kill(2)
 	a.spoil(a.copyOn(2, large), large)
 	a.must(os.Remove(a.copyOn(2, small)))
 	for _, flags := range [][]string{nil, {"--deep"}} {
 		code, out, stderr := outcome(t, append([]string{"verify", "--data", s.dirs[2]}, flags...)...)
-		if code != exitNo || !strings.Contains(out, missingLine(small)) || !strings.Contains(out, missingLine(large)) || strings.Contains(out, missingLine(last)) {
+		if code != cli.ExitNo || !strings.Contains(out, missingLine(small)) || !strings.Contains(out, missingLine(large)) || strings.Contains(out, missingLine(last)) {
 			t.Errorf("verify %v: %d %s%s", flags, code, out, stderr)
 		}
 	}
 	code, piped, stderr := outcome(t, "backup", "create", "-", "--data", s.dirs[2])
-	if a.must(os.WriteFile(stopped, []byte(piped), 0o600)); code != exitOK {
+	if a.must(os.WriteFile(stopped, []byte(piped), 0o600)); code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
-	says(t, exitOK, "files: 3 files", "backup", "verify", stopped)
+	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", stopped)
 
 	s.start(2)
 	a.until(2, "n3 holds 3 files", "status", "--only")
@@ -172,29 +174,29 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.until(2, "files: 3 files", "verify")
 	a.untilEverywhere(2)
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, exitNo, "no good copy of 1 file", "verify", "--data", s.dirs[2])
+	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", s.dirs[2])
 	a.until(2, "files: 3 files", "verify")
 
 	s.killAll()
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, exitNo, "was written, but it lacks 1 file", "backup", "create", filepath.Join(dir, "partial"), "--data", s.dirs[2])
-	says(t, exitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.dirs[0])
+	says(t, cli.ExitNo, "was written, but it lacks 1 file", "backup", "create", filepath.Join(dir, "partial"), "--data", s.dirs[2])
+	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.dirs[0])
 
 	a.must(os.WriteFile(filepath.Join(dir, "cut"), []byte(piped[:len(piped)-1000]), 0o600))
-	says(t, exitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"))
-	says(t, exitOK, "restored 2 files", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"), "--damaged")
+	says(t, cli.ExitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"))
+	says(t, cli.ExitOK, "restored 2 files", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data", filepath.Join(dir, "n1"), "--damaged")
 
 	a.spoil(stopped, large)
-	says(t, exitNo, "lacks a good copy of 1 file", "backup", "verify", stopped)
+	says(t, cli.ExitNo, "lacks a good copy of 1 file", "backup", "verify", stopped)
 	next := restored(t, stopped, 3)
 	next.startAll()
 	a.moveTo(next)
 	a.compare(large)
 	a.until(1, "files are lost: 1 file", "status")
 	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto take", large.ID, large.Name), "files")
-	says(t, exitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"), "--data", next.dirs[0])
-	says(t, exitNo, "still lacks 1 file", "files", "import", stopped, "--data", next.dirs[1])
-	says(t, exitOK, "imported 1 file", "files", "import", stopped, good, "--data", next.dirs[1])
+	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"), "--data", next.dirs[0])
+	says(t, cli.ExitNo, "still lacks 1 file", "files", "import", stopped, "--data", next.dirs[1])
+	says(t, cli.ExitOK, "imported 1 file", "files", "import", stopped, good, "--data", next.dirs[1])
 	a.untilEverywhere(0)
 	a.compare()
 }
@@ -210,11 +212,11 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	s.logs(0, "backup made")
 	first, err := os.Stat(copyIn(shared, kept))
 	a.must(err)
-	if !holds(copyIn(shared, dropped), "") {
+	if !cli.Exists(copyIn(shared, dropped), "") {
 		t.Error("a stored file is not in the folder")
 	}
 	a.do(chat.DropFile{File: dropped.ID})
-	realnettest.Until(t, "the file goes", func() bool { return !holds(copyIn(shared, dropped), "") })
+	realnettest.Until(t, "the file goes", func() bool { return !cli.Exists(copyIn(shared, dropped), "") })
 	s.kill(0)
 	if now, err := os.Stat(copyIn(shared, kept)); err != nil || !os.SameFile(first, now) {
 		t.Errorf("the file was copied again: %v", err)
@@ -222,8 +224,8 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	backups, _ := filepath.Glob(filepath.Join(dir, "*.backup"))
 	latest, alone := slices.Max(backups), filepath.Join(t.TempDir(), "moved")
 	a.must(os.Link(latest, alone))
-	says(t, exitNo, "in the folder parley-files beside it", "backup", "verify", alone)
-	says(t, exitOK, "files: 1 file", "backup", "verify", alone, "--files", dir)
+	says(t, cli.ExitNo, "in the folder parley-files beside it", "backup", "verify", alone)
+	says(t, cli.ExitOK, "files: 1 file", "backup", "verify", alone, "--files", dir)
 	next := restored(t, latest, 1)
 	next.startAll()
 	a.moveTo(next)
@@ -258,7 +260,7 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	a.compare(gone)
 	a.until(0, "files are lost: 1 file", "status")
 	s.kill(0)
-	says(t, exitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
+	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
 	s.start(0)
 	a.untilEverywhere(0)
 	a.compare()
@@ -286,14 +288,14 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	if members := a.until(1, "a change of members waits", "members"); !strings.Contains(members, "lacks 1 file") || !strings.Contains(members, "parleyd files lost ID --data") {
 		t.Errorf("members says:\n%s", members)
 	}
-	says(t, exitUsage, "add --yes", "files", "lost", fmt.Sprint(only.ID), "--data", s.dirs[0])
-	says(t, exitUsage, "is no id", "files", "lost", "all", "--data", s.dirs[0])
-	says(t, exitNo, "a majority or the bucket has it", "files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.dirs[0])
-	says(t, exitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.dirs[0])
-	if code := remove.Wait(); code != exitOK {
+	says(t, cli.ExitUsage, "add --yes", "files", "lost", fmt.Sprint(only.ID), "--data", s.dirs[0])
+	says(t, cli.ExitUsage, "is no id", "files", "lost", "all", "--data", s.dirs[0])
+	says(t, cli.ExitNo, "a majority or the bucket has it", "files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.dirs[0])
+	if code := remove.Wait(); code != cli.ExitOK {
 		t.Errorf("the removal ended with %d", code)
 	}
-	says(t, exitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
+	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.dirs[2], "--data", s.dirs[0])
 	a.untilEverywhere(1)
 	a.compare()
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -30,26 +31,26 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says := func(dir, data string, code int, want string, args ...string) {
 		t.Helper()
 		cmd := parleyd(args...)
-		cmd.Dir, cmd.Env = dir, append(cmd.Environ(), dataVariable+"="+data)
+		cmd.Dir, cmd.Env = dir, append(cmd.Environ(), cli.DataVariable+"="+data)
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
 			t.Errorf("%v: %v, want %d and %q:\n%s", args, cmd.ProcessState, code, want, out)
 		}
 	}
 	link("n1")
 	details := `"version":"` + realnet.BuildVersion()
-	says(here, "", exitOK, details, "status", "--json")
-	says(elsewhere, c.Dir(0), exitOK, details, "status", "--json", "--only")
-	says(here, "", exitOK, details, "status", "--json", "--server", c.Addresses()[0])
-	says(elsewhere, "", exitOK, detailsHint, "status", "--server", c.Addresses()[0])
-	says(here, "", exitOK, "", "backup", "create", filepath.Join(elsewhere, "backup"))
+	says(here, "", cli.ExitOK, details, "status", "--json")
+	says(elsewhere, c.Dir(0), cli.ExitOK, details, "status", "--json", "--only")
+	says(here, "", cli.ExitOK, details, "status", "--json", "--server", c.Addresses()[0])
+	says(elsewhere, "", cli.ExitOK, "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR", "status", "--server", c.Addresses()[0])
+	says(here, "", cli.ExitOK, "", "backup", "create", filepath.Join(elsewhere, "backup"))
 
 	c.Stop(0)
-	says(elsewhere, c.Dir(0), exitNoQuorum, "start it: parleyd serve --data "+c.Dir(0), "status")
-	says(here, "", exitNobody, "start it: parleyd serve --data "+filepath.Join("parley-data", "n1"), "user", "list")
-	says(here, "", exitOK, "", "verify")
-	says(here, "", exitOK, "", "log", "inspect")
-	says(here, c.Dir(0), exitUsage, "--data", "condemn")
+	says(elsewhere, c.Dir(0), cli.ExitNoQuorum, "start it: parleyd serve --data "+c.Dir(0), "status")
+	says(here, "", cli.ExitNobody, "start it: parleyd serve --data "+filepath.Join("parley-data", "n1"), "user", "list")
+	says(here, "", cli.ExitOK, "", "verify")
+	says(here, "", cli.ExitOK, "", "log", "inspect")
+	says(here, c.Dir(0), cli.ExitUsage, "--data", "condemn")
 	link("n2")
-	says(here, "", exitUsage, "several servers", "verify")
-	says(here, "", exitUsage, "--only asks one server", "status", "--only")
+	says(here, "", cli.ExitUsage, "several servers", "verify")
+	says(here, "", cli.ExitUsage, "--only asks one server", "status", "--only")
 }

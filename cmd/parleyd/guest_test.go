@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	lin "parley/linearizability"
 	"parley/realnet/realnettest"
 )
@@ -19,24 +20,24 @@ func TestOperatorMakesGuests(t *testing.T) {
 	gil := realnettest.NewPerson("gil", "password of gil", c.Addresses())
 	defer gil.Close()
 	gil.Signup(t)
-	o.sees("user role gil guest", exitNo, "parleyd upgrade")
-	o.sees("invite --guest", exitNo, "parleyd upgrade")
-	o.sees("upgrade", exitOK, "is in force")
+	o.sees("user role gil guest", cli.ExitNo, "parleyd upgrade")
+	o.sees("invite --guest", cli.ExitNo, "parleyd upgrade")
+	o.sees("upgrade", cli.ExitOK, "is in force")
 	recorded := func(command, says, kind string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "history")
-		o.sees(command+" --record "+file, exitOK, says)
+		o.sees(command+" --record "+file, cli.ExitOK, says)
 		if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), `"`+kind+`"`) {
 			t.Errorf("%s recorded %s, %v; want %s", command, text, err, kind)
 		}
 	}
 	recorded("user role gil guest", "gil has the role guest", lin.AdminMakeGuest)
-	o.sees("user list", exitOK, "gil guest")
-	o.sees("invite --guest --admin", exitUsage, "neither --admin")
+	o.sees("user list", cli.ExitOK, "gil guest")
+	o.sees("invite --guest --admin", cli.ExitUsage, "neither --admin")
 	recorded("invite --guest", "parley://", lin.AdminInviteGuest)
-	o.sees("invite list --json", exitOK, `"guest":true`)
+	o.sees("invite list --json", cli.ExitOK, `"guest":true`)
 
-	o.sees("user reset gil --expires 0", exitUsage, "at most 7d")
-	o.sees("set max-reactions 7", exitOK, "max-reactions is 7")
-	o.sees("set", exitOK, "max-reactions 7")
+	o.sees("user reset gil --expires 0", cli.ExitUsage, "at most 7d")
+	o.sees("set max-reactions 7", cli.ExitOK, "max-reactions is 7")
+	o.sees("set", cli.ExitOK, "max-reactions 7")
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/internal/hinttest"
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -55,7 +56,7 @@ func (f *follower) run(code int, args []string) string {
 // follow runs a command that was printed. It must succeed.
 func (f *follower) follow(printed, where string) string {
 	f.t.Helper()
-	return f.run(exitOK, hinttest.Command(f.t, printed, where, f.fill))
+	return f.run(cli.ExitOK, hinttest.Command(f.t, printed, where, f.fill))
 }
 
 // serve starts the first server with the command that was printed.
@@ -70,11 +71,11 @@ func (f *follower) serve(printed string) {
 func TestHintsOfOneServerWork(t *testing.T) {
 	tier.Slow(t)
 	f := newFollower(t, 1)
-	start := f.on(exitNoQuorum, "status")
-	if !strings.Contains(start, movedRemedy) {
+	start := f.on(cli.ExitNoQuorum, "status")
+	if !strings.Contains(start, cli.MovedRemedy) {
 		t.Errorf("status says nothing of new addresses:\n%s", start)
 	}
-	for line, code := range map[string]int{"status --only": exitNoQuorum, "user list": exitNobody, "upgrade": exitNobody, "lead n1": exitNobody} {
+	for line, code := range map[string]int{"status --only": cli.ExitNoQuorum, "user list": cli.ExitNobody, "upgrade": cli.ExitNobody, "lead n1": cli.ExitNobody} {
 		if got := hinttest.Command(t, f.on(code, line), "parleyd serve", nil); !slices.Equal(got, []string{"serve", "--data", f.dirs[0]}) {
 			t.Errorf("%s says to run %q", line, got)
 		}
@@ -85,13 +86,13 @@ func TestHintsOfOneServerWork(t *testing.T) {
 		code        int
 		hint, gives string
 	}{
-		{"set colour", exitUsage, "parleyd set .* shows", "max-rooms"},
-		{"user suspend nobody", exitNo, "parleyd user list .* shows", "NAME"},
-		{"invite revoke 12345678", exitNo, "parleyd invite list .* shows", "no open invites"},
-		{"set registration invite", exitOK, "parleyd invite", "parley"},
-		{"set send-rate 0", exitOK, "", ""},
-		{"set daily-bytes 2000000", exitOK, "parleyd set send-rate", "send-rate is 5"},
-		{"members remove n1", exitNo, "parleyd invite server .* replaces", "paste this token"},
+		{"set colour", cli.ExitUsage, "parleyd set .* shows", "max-rooms"},
+		{"user suspend nobody", cli.ExitNo, "parleyd user list .* shows", "NAME"},
+		{"invite revoke 12345678", cli.ExitNo, "parleyd invite list .* shows", "no open invites"},
+		{"set registration invite", cli.ExitOK, "parleyd invite", "parley"},
+		{"set send-rate 0", cli.ExitOK, "", ""},
+		{"set daily-bytes 2000000", cli.ExitOK, "parleyd set send-rate", "send-rate is 5"},
+		{"members remove n1", cli.ExitNo, "parleyd invite server .* replaces", "paste this token"},
 	} {
 		printed := f.on(c.code, c.trouble)
 		if c.hint == "" {
@@ -102,12 +103,12 @@ func TestHintsOfOneServerWork(t *testing.T) {
 		}
 	}
 
-	f.run(exitOK, []string{"backup", "create", f.fill["FILE"], "--data", f.dirs[0]})
+	f.run(cli.ExitOK, []string{"backup", "create", f.fill["FILE"], "--data", f.dirs[0]})
 	f.kill(0)
 	if err := os.RemoveAll(filepath.Join(f.dirs[0], "store")); err != nil {
 		t.Fatal(err)
 	}
-	restored := f.follow(f.on(exitConfig, "serve"), "parleyd backup restore .* makes")
+	restored := f.follow(f.on(cli.ExitConfig, "serve"), "parleyd backup restore .* makes")
 	f.serve(restored)
 	f.follow(restored, "parleyd invite --no-code .* prints")
 }
@@ -116,8 +117,8 @@ func TestHintsOfOneServerWork(t *testing.T) {
 func TestHintsWithoutMajorityWork(t *testing.T) {
 	tier.Slow(t)
 	f := newFollower(t, 3)
-	f.serve(f.on(exitNobody, "set"))
-	printed := f.on(exitNoQuorum, "status")
+	f.serve(f.on(cli.ExitNobody, "set"))
+	printed := f.on(cli.ExitNoQuorum, "status")
 	if !strings.Contains(printed, "n2 does not answer") {
 		t.Errorf("status hides the problems:\n%s", printed)
 	}
@@ -137,16 +138,16 @@ func TestUpgradeHintWorks(t *testing.T) {
 	older = false
 	c.Restart(0)
 	f := &follower{&servers{dirs: []string{c.Dir(0)}}, t, nil}
-	f.follow(f.on(exitNo, "set max-rooms 5"), "parleyd upgrade --data")
-	f.on(exitOK, "set max-rooms 5")
+	f.follow(f.on(cli.ExitNo, "set max-rooms 5"), "parleyd upgrade --data")
+	f.on(cli.ExitOK, "set max-rooms 5")
 }
 
 // A frozen server is not taken for a lost majority.
 func TestFrozenServerIsNamed(t *testing.T) {
 	tier.Slow(t)
 	f := newFollower(t, 1)
-	f.serve(f.on(exitNobody, "set"))
-	f.on(exitOK, "set")
+	f.serve(f.on(cli.ExitNobody, "set"))
+	f.on(cli.ExitOK, "set")
 	f.signal(0, syscall.SIGSTOP)
 	realnettest.Until(t, "the server to stop", func() bool {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", f.running[0].Pid()))
@@ -166,5 +167,5 @@ func TestFrozenServerIsNamed(t *testing.T) {
 	}
 	f.kill(0)
 	f.serve(printed[0])
-	f.on(exitOK, "set")
+	f.on(cli.ExitOK, "set")
 }

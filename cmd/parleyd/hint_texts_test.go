@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/hinttest"
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/tier"
 )
 
@@ -22,7 +23,7 @@ func checkedProgram() hinttest.Program {
 		}
 		return nil
 	}
-	return hinttest.Program{Root: newRoot(stdio{}), Top: "../..", Sources: []string{"cmd/parleyd", "core", "realnet"}, Requires: requires}
+	return hinttest.Program{Root: newRoot(cli.Stdio{}), Top: "../..", Sources: []string{"cmd/parleyd", "core", "realnet"}, Requires: requires}
 }
 
 // Every parleyd command in a string of the programs or in the manual exists, and has what it needs.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/cmd/internal/slacktest"
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
@@ -49,7 +50,7 @@ func (s *exportSite) killImport(export string, due func(importProgress) bool) bo
 	for !due(p) {
 		p = progress()
 	}
-	if code := importer.Kill(); code == exitOK { // too late
+	if code := importer.Kill(); code == cli.ExitOK { // too late
 		return false
 	} else if code != -1 {
 		s.t.Fatalf("the import ended with %d", code)
@@ -62,7 +63,7 @@ type importBalance struct{ Read, Imported, Skipped, Already int }
 
 func (s *exportSite) finishImport(export string) (b importBalance) {
 	var out, errs bytes.Buffer
-	if code := run([]string{"import", "slack", export, "--json", "--data", s.o.dir}, stdio{nil, &out, &errs}); code != exitOK {
+	if code := run([]string{"import", "slack", export, "--json", "--data", s.o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs}); code != cli.ExitOK {
 		s.t.Fatalf("import: exit %d:\n%s%s", code, &out, &errs)
 	}
 	s.must(json.Unmarshal(out.Bytes(), &b))

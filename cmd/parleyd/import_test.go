@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet/realnettest"
 )
 
@@ -30,41 +31,41 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.sees("import slack", exitUsage, "parleyd import slack EXPORT")
-	o.sees("import slack "+export, exitNo, `broken JSON in "ops/2020-09-14.json", line 2, column 9`)
+	o.sees("import slack", cli.ExitUsage, "parleyd import slack EXPORT")
+	o.sees("import slack "+export, cli.ExitNo, `broken JSON in "ops/2020-09-14.json", line 2, column 9`)
 	if err := os.Remove(filepath.Join(export, "ops", "2020-09-14.json")); err != nil {
 		t.Fatal(err)
 	}
-	o.sees("import slack --dry-run "+export, exitOK, "Balance: 3 read = 2 imported + 1 skipped 1 skipped: notices that somebody joined")
-	o.sees("user suspend ada", exitNo, "no account has that name")
+	o.sees("import slack --dry-run "+export, cli.ExitOK, "Balance: 3 read = 2 imported + 1 skipped 1 skipped: notices that somebody joined")
+	o.sees("user suspend ada", cli.ExitNo, "no account has that name")
 
 	var out, errs bytes.Buffer
-	code := run([]string{"import", "slack", export, "--json", "--data", o.dir}, stdio{strings.NewReader(""), &out, &errs})
+	code := run([]string{"import", "slack", export, "--json", "--data", o.dir}, cli.Stdio{In: strings.NewReader(""), Out: &out, Err: &errs})
 	var got struct {
 		Read, Imported, Skipped, Already int
 		Files                            struct{ Imported int }
 		Invites                          []struct{ Name, Email, Link string }
 	}
-	if err := json.Unmarshal(out.Bytes(), &got); code != exitOK || err != nil {
+	if err := json.Unmarshal(out.Bytes(), &got); code != cli.ExitOK || err != nil {
 		t.Fatalf("exit %d, %v:\n%s%s", code, err, &out, &errs)
 	}
 	if got.Read != 3 || got.Imported != 2 || got.Skipped != 1 || got.Already != 0 || got.Files.Imported != 1 ||
 		len(got.Invites) != 1 || got.Invites[0].Email != "ada@example.com" || !strings.Contains(got.Invites[0].Link, "ada.") {
 		t.Errorf("the report is %s", &out)
 	}
-	o.sees("user list", exitOK, "unclaimed")
-	o.sees("room list", exitOK, "#ops")
-	o.sees("import slack "+export, exitOK, "2 were there already")
-	o.sees("import slack "+export, exitOK, "ada ada@example.com ")
+	o.sees("user list", cli.ExitOK, "unclaimed")
+	o.sees("room list", cli.ExitOK, "#ops")
+	o.sees("import slack "+export, cli.ExitOK, "2 were there already")
+	o.sees("import slack "+export, cli.ExitOK, "ada ada@example.com ")
 
 	// The file of a deleted account comes again with its room. That of an erased account does not reach the cluster.
-	o.sees("user delete ada --yes", exitOK, "")
-	o.sees("room delete ops --confirm ops", exitOK, "")
-	o.sees("import slack "+export, exitOK, "Files: 1 imported")
-	o.sees("user delete ada --erase --confirm ada", exitOK, "and 1 file")
-	o.sees("room delete ops --confirm ops", exitOK, "")
+	o.sees("user delete ada --yes", cli.ExitOK, "")
+	o.sees("room delete ops --confirm ops", cli.ExitOK, "")
+	o.sees("import slack "+export, cli.ExitOK, "Files: 1 imported")
+	o.sees("user delete ada --erase --confirm ada", cli.ExitOK, "and 1 file")
+	o.sees("room delete ops --confirm ops", cli.ExitOK, "")
 	before := c.Status(0).GetFiles().GetAll().GetFiles()
-	o.sees("import slack "+export, exitOK, "Files: 1 not available")
+	o.sees("import slack "+export, cli.ExitOK, "Files: 1 not available")
 	if now := c.Status(0).GetFiles().GetAll().GetFiles(); now > before {
 		t.Errorf("the cluster had %d files, and has %d", before, now)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/cmd/internal/invites"
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet"
@@ -25,25 +26,25 @@ func TestOperatorListsAndRevokesInvites(t *testing.T) {
 		}
 		return strings.TrimSpace(out)
 	}
-	run(exitOK, `"invites":[]`, "invite", "list", "--json")
-	text := run(exitOK, "", "invite", "--expires", "1h")
-	run(exitOK, "", "invite", "--admin", "--uses", "3")
+	run(cli.ExitOK, `"invites":[]`, "invite", "list", "--json")
+	text := run(cli.ExitOK, "", "invite", "--expires", "1h")
+	run(cli.ExitOK, "", "invite", "--admin", "--uses", "3")
 	var list struct{ Invites []invites.Listed }
-	if err := json.Unmarshal([]byte(run(exitOK, "", "invite", "list", "--json")), &list); err != nil || len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
+	if err := json.Unmarshal([]byte(run(cli.ExitOK, "", "invite", "list", "--json")), &list); err != nil || len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
 		t.Fatalf("%+v, %v", list, err)
 	}
 	id := list.Invites[1].ID
-	run(exitNo, "parleyd upgrade --data "+c.Dir(0), "invite", "revoke", id)
+	run(cli.ExitNo, "parleyd upgrade --data "+c.Dir(0), "invite", "revoke", id)
 	if level := c.Status(0).GetLevel(); level != uint32(chat.Administrators) {
 		t.Fatalf("level %d is in force", level)
 	}
-	run(exitOK, "waits for parleyd upgrade", "status")
+	run(cli.ExitOK, "waits for parleyd upgrade", "status")
 
-	run(exitOK, "", "upgrade")
-	run(exitOK, "revoked: "+id, "invite", "revoke", strings.ToUpper(id))
-	run(exitNo, "no open invite has the id "+id, "invite", "revoke", id)
-	run(exitNo, "neither an id", "invite", "revoke", text[:len(text)-3])
-	run(exitOK, list.Invites[0].ID, "invite", "revoke", text, "--json")
+	run(cli.ExitOK, "", "upgrade")
+	run(cli.ExitOK, "revoked: "+id, "invite", "revoke", strings.ToUpper(id))
+	run(cli.ExitNo, "no open invite has the id "+id, "invite", "revoke", id)
+	run(cli.ExitNo, "neither an id", "invite", "revoke", text[:len(text)-3])
+	run(cli.ExitOK, list.Invites[0].ID, "invite", "revoke", text, "--json")
 
 	in, _ := realnet.ParseInvitation(text)
 	late := realnettest.NewPerson("eve", "secret", c.Addresses())

@@ -1,14 +1,12 @@
 // Command parleyd runs a server of a Parley cluster, and looks after it.
 //
-// Flags and one call: what a server does is in package realnet. Every failure passes through one
-// place, report, which prints it with what to do next and picks the exit code.
+// The commands are in the packages below internal, and what a server does is in package realnet. Every failure passes
+// through cli.Report, which prints it with what to do next and picks the exit code.
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"strings"
@@ -16,49 +14,23 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/parleyd/internal/admin"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/serve"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/slack"
+	"parley/cmd/parleyd/internal/status"
+	"parley/cmd/parleyd/internal/storage"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
 
 func main() {
-	os.Exit(run(os.Args[1:], stdio{os.Stdin, os.Stdout, os.Stderr}))
+	os.Exit(run(os.Args[1:], cli.Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 }
-
-// stdio is where a command reads and writes.
-type stdio struct {
-	in       io.Reader
-	out, err io.Writer
-}
-
-// The exit codes. exitCodesHelp explains them.
-const (
-	exitOK       = 0
-	exitNo       = 1 // the answer is no, or an error without a better number
-	exitNoQuorum = 2 // status
-	exitUsage    = 64
-	exitNobody   = 69 // no server answers
-	exitDisk     = 74
-	exitConfig   = 78
-)
-
-// exitError is an error with its exit code and, when there is one, a remedy.
-type exitError struct {
-	code int
-	err  error
-	hint string
-}
-
-func (e *exitError) Error() string { return e.err.Error() }
-func (e *exitError) Unwrap() error { return e.err }
-
-func usage(format string, args ...any) error {
-	return &exitError{code: exitUsage, err: fmt.Errorf(format, args...)}
-}
-
-func config(err error, hint string) error { return &exitError{exitConfig, err, hint} }
 
 // run is the program without the process.
-func run(args []string, io stdio) int {
+func run(args []string, io cli.Stdio) int {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
 		signals = append(signals, syscall.SIGHUP)
@@ -67,33 +39,11 @@ func run(args []string, io stdio) int {
 	defer stop()
 	root := newRoot(io)
 	root.SetArgs(args)
-	return report(completeHints(root.ExecuteContextC(progress.With(ctx, progress.New(io.err)))), io.err)
-}
-
-// report prints an error and picks the exit code.
-func report(err error, w io.Writer) int {
-	if err == nil {
-		return exitOK
-	}
-	code, hint := exitNo, ""
-	var exit *exitError
-	switch {
-	case errors.As(err, &exit):
-		code, hint = exit.code, exit.hint
-	case strings.HasPrefix(err.Error(), "unknown command"):
-		code, hint = exitUsage, "parleyd help shows all commands"
-	}
-	if text := err.Error(); text != "" {
-		fmt.Fprintf(w, "parleyd: %s\n", text)
-	}
-	if hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", hint)
-	}
-	return code
+	return cli.Report(cli.CompleteHints(root.ExecuteContextC(progress.With(ctx, progress.New(io.Err)))), io.Err)
 }
 
 // newRoot builds the command tree.
-func newRoot(io stdio) *cobra.Command {
+func newRoot(io cli.Stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parleyd",
 		Short: "Run servers of a Parley cluster",
@@ -126,37 +76,51 @@ func newRoot(io stdio) *cobra.Command {
 	}
 	root.Version = realnet.BuildVersion()
 	root.SetVersionTemplate("parleyd {{.Version}}\n")
-	root.SetIn(io.in)
-	root.SetOut(io.out)
-	root.SetErr(io.err)
+	root.SetIn(io.In)
+	root.SetOut(io.Out)
+	root.SetErr(io.Err)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return &exitError{exitUsage, err, cmd.CommandPath() + " --help shows its flags"}
+		return cli.Fail(cli.ExitUsage, err, cmd.CommandPath()+" --help shows its flags")
 	})
-	root.AddCommand(newInit(io), newServe(io), newDev(io), newStatus(io), newVerify(io), newCondemn(io), newInvite(io), newUpgrade(io), newHealth(io), newVersion(io))
+	root.AddCommand(serve.InitCommand(io), serve.Command(io), serve.DevCommand(io), status.Command(io), storage.VerifyCommand(io), storage.CondemnCommand(io), admin.InviteCommand(io), admin.UpgradeCommand(io), status.HealthCommand(io), newVersion(io))
 	for _, c := range root.Commands() {
-		c.Args = noArgs
+		c.Args = cli.NoArgs
 	}
-	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newBot(io), newRoom(io), newSet(io), newRetention(io))
-	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io), newFiles(io), newImport(io), newExport(io))
+	root.AddCommand(storage.BackupCommand(io), storage.RecoverCommand(io), storage.ConfirmRestoreCommand(io), storage.LogCommand(io), admin.UserCommand(io), admin.BotCommand(io), admin.RoomCommand(io), admin.SetCommand(io), admin.RetentionCommand(io))
+	root.AddCommand(serve.JoinCommand(io), admin.MembersCommand(io), admin.LeadCommand(io), setup.DomainCommand(io), storage.FilesCommand(io), slack.ImportCommand(io), slack.ExportCommand(io))
 	root.AddCommand(helpTopics()...)
 	findsData(root)
 	return root
 }
 
-func noArgs(cmd *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return usage("%s takes no argument %q", cmd.CommandPath(), args[0])
-	}
-	return nil
-}
-
-func newVersion(io stdio) *cobra.Command {
+func newVersion(io cli.Stdio) *cobra.Command {
 	return &cobra.Command{
 		Use: "version", Short: "Print the version",
-		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.out, "parleyd", realnet.BuildVersion()) },
+		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.Out, "parleyd", realnet.BuildVersion()) },
 	}
 }
 
-// outliveBrokenPipes keeps the process running when the reader of its output has gone: the write fails instead. signal.Ignore would
-// do that too, but a SIGPIPE from any socket ends the process if it arrives during that call.
-func outliveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+// findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a directory
+// (init, join, serve, restore, recover, condemn) never guess. status has rules of its own: see statusFlags.whom.
+func findsData(root *cobra.Command) {
+	for path, find := range map[string]func() (string, error){
+		"invite": cli.FindCluster, "members": cli.FindCluster, "lead": cli.FindCluster, "set": cli.FindCluster, "user": cli.FindCluster, "room": cli.FindCluster,
+		"upgrade": cli.FindCluster, "domain": cli.FindCluster, "files": cli.FindCluster, "backup create": cli.FindBackupSource, "backup schedule": cli.FindServer,
+		"import":          cli.FindCluster,
+		"confirm-restore": cli.FindCluster, "retention": cli.FindCluster, "bot": cli.FindCluster, "verify": cli.FindServer, "health": cli.FindServer, "log inspect": cli.FindServer,
+		"export": cli.FindCluster,
+	} {
+		c, _, _ := root.Find(strings.Fields(path)) // a test runs each
+		c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+			flag := cmd.Flag("data")
+			if flag == nil || flag.Changed {
+				return nil
+			}
+			dir, err := find()
+			if err != nil {
+				return err
+			}
+			return flag.Value.Set(dir)
+		}
+	}
+}

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/servertest"
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
@@ -56,7 +58,7 @@ func TestManualRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for from, backups := range map[string]string{"a folder": t.TempDir(), "a bucket": newFakeS3(t).url + "/backups"} {
+	for from, backups := range map[string]string{"a folder": t.TempDir(), "a bucket": servertest.NewFakeS3(t).URL + "/backups"} {
 		t.Run("from "+from, func(t *testing.T) {
 			t.Parallel()
 			r := newRestorer(t, bin, backups)
@@ -99,7 +101,7 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.on(oldMachine, "set", "push-hosts", "http://"+unused)
 	r.subscribe("bob", "http://"+unused)
 	r.subscribe("eve", "http://"+unused)
-	giveCredentials(t, r.dirs[oldMachine], bucketSecret)
+	servertest.GiveCredentials(t, r.dirs[oldMachine], servertest.BucketSecret)
 	r.sees(oldMachine, `cp "$PARLEYD_DATA/bucket-credentials" key.txt
 		for name in ada cy; do parleyd invite --no-code | parley --profile $name join --name $name; done
 		echo the plan | parley --profile ada send '#general' --file - --name plan.txt
@@ -158,12 +160,12 @@ func (r *restorer) follow(steps []string) error {
 func (r *restorer) followLine(machine int, line string) error {
 	files, _ := filepath.Glob(filepath.Join(r.backups, "*.backup")) // none in a bucket
 	filled := strings.NewReplacer(
-		serviceData, r.dirs[machine], "/var/tmp", r.home, "-o parley ", "", "HOST:2056", r.addresses[machine],
+		cli.ServiceData, r.dirs[machine], "/var/tmp", r.home, "-o parley ", "", "HOST:2056", r.addresses[machine],
 		" FILE", " "+strings.Join(files, " "), "URL", r.backups, "BACKUP", r.lastPrinted(`http://\S+\.backup`),
 		"confirm-restore", "confirm-restore --yes", "cy --erase", "cy --erase --confirm cy",
 		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q", r.addresses[machine], r.lastPrinted(`parleyd://\S+`)),
 	).Replace(line)
-	wantCode := exitOK
+	wantCode := cli.ExitOK
 	switch {
 	case line == "sudo systemctl disable --now parleyd":
 		r.kill(oldMachine)
@@ -175,7 +177,7 @@ func (r *restorer) followLine(machine int, line string) error {
 		r.variables += filled + "\n"
 		return nil
 	case strings.HasSuffix(line, "backup verify URL"): // it lists the backups
-		wantCode = exitUsage
+		wantCode = cli.ExitUsage
 	case strings.HasSuffix(line, "confirm-restore"):
 		if status := r.await(machine, "parleyd status --json", `"unconfirmed":true`); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
 			return errBeforeSignOuts
@@ -214,7 +216,7 @@ func (r *restorer) shell(machine int, script string) (output string, code int) {
 	const sudo = `sudo() { if [ "$1 $2" = "-u parley" ]; then shift 2; fi; "$@"; }` + "\n"
 	cmd := exec.CommandContext(patient(r.t), "bash", "-ec", sudo+r.variables+script)
 	cmd.Dir = r.home
-	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", dataVariable + "=" + r.dirs[machine]}
+	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", cli.DataVariable + "=" + r.dirs[machine]}
 	out, _ := cmd.CombinedOutput() // the code says it
 	return string(out), cmd.ProcessState.ExitCode()
 }
@@ -222,7 +224,7 @@ func (r *restorer) shell(machine int, script string) (output string, code int) {
 // sees runs a script that is not on the page. It must succeed, and print want.
 func (r *restorer) sees(machine int, script, want string) {
 	r.t.Helper()
-	if out, code := r.shell(machine, script); code != exitOK || !strings.Contains(out, want) {
+	if out, code := r.shell(machine, script); code != cli.ExitOK || !strings.Contains(out, want) {
 		r.t.Fatalf("%s: exit code %d, want %q in:\n%s", script, code, want, out)
 	}
 }

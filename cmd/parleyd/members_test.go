@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/proctest"
@@ -26,7 +28,7 @@ import (
 func (s *servers) on(i int, args ...string) string {
 	s.t.Helper()
 	code, stdout, stderr := outcome(s.t, append(args, "--data", s.dirs[i])...)
-	for tries := 0; tries < 5 && (code == exitNobody || code == exitNo); tries++ { // on a busy machine a server may seem to be down
+	for tries := 0; tries < 5 && (code == cli.ExitNobody || code == cli.ExitNo); tries++ { // on a busy machine a server may seem to be down
 		code, stdout, stderr = outcome(s.t, append(args, "--data", s.dirs[i])...)
 	}
 	if code != 0 {
@@ -77,9 +79,9 @@ func (s *servers) logs(i int, text string) {
 func (s *servers) vote(voters ...int) {
 	s.t.Helper()
 	realnettest.Until(s.t, fmt.Sprint("voters ", voters), func() bool {
-		v := look(context.Background(), s.addresses[voters[0]:][:1])
-		return v.Leader != "" && slices.EqualFunc(v.Members, voters, func(m memberView, i int) bool {
-			return m.Address == s.addresses[i] && m.Role == "voter" && m.leader != 0
+		v := status.Ask(context.Background(), s.addresses[voters[0]:][:1])
+		return v.Leader != "" && slices.EqualFunc(v.Members, voters, func(m status.MemberView, i int) bool {
+			return m.Address == s.addresses[i] && m.Role == "voter" && status.AskOne(context.Background(), m.Address, realnet.ClusterKeys{}).Leader != ""
 		})
 	})
 }
@@ -190,7 +192,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	step("one to three", func() { s.vote(0, s.join(token), s.join(token)) })
 	step("three to five", func() { s.vote(0, 1, 2, s.join(invite(1)), s.join(invite(2))) })
 	step("five to three", func() {
-		says(t, exitOK, "2 of 3 needed from now on", "members", "remove", "n2", "n3", "--data", s.dirs[1])
+		says(t, cli.ExitOK, "2 of 3 needed from now on", "members", "remove", "n2", "n3", "--data", s.dirs[1])
 		s.logs(2, "was removed")
 	})
 	step("replace the running leader", func() {
@@ -230,27 +232,30 @@ func TestChangesThatAreRefused(t *testing.T) {
 	listen := func() string { return "--listen=" + realnettest.FreeAddresses(t, 1)[0] }
 	s.join(token)
 	realnettest.Until(t, "a learner that waits", func() bool { return strings.Contains(s.on(0, "members"), "votes when a second") })
-	says(t, exitNo, "does not vote", "lead", "n2", n1)
-	says(t, exitNo, "no voter would be left", "members", "remove", "n1", n1)
-	says(t, exitNo, "n9 is no member", "members", "remove", "n9", n1)
-	says(t, exitNo, "--instead-of n2", "join", token, spare, "--no-serve", listen(), "--advertise", s.addresses[1])
-	says(t, exitUsage, "cut off", "join", token[:len(token)-3], spare)
-	says(t, exitConfig, "needs an empty directory", "join", token, n1, listen())
-	says(t, exitOK, "has joined already", "join", token, "--no-serve", "--data", s.dirs[1])
+	says(t, cli.ExitNo, "does not vote", "lead", "n2", n1)
+	says(t, cli.ExitNo, "no voter would be left", "members", "remove", "n1", n1)
+	says(t, cli.ExitNo, "n9 is no member", "members", "remove", "n9", n1)
+	says(t, cli.ExitNo, "--instead-of n2", "join", token, spare, "--no-serve", listen(), "--advertise", s.addresses[1])
+	says(t, cli.ExitUsage, "cut off", "join", token[:len(token)-3], spare)
+	says(t, cli.ExitConfig, "needs an empty directory", "join", token, n1, listen())
+	says(t, cli.ExitOK, "has joined already", "join", token, "--no-serve", "--data", s.dirs[1])
 	s.vote(0, 1, s.join(token))
-	says(t, exitNo, "used up", "join", token, spare, "--no-serve", listen())
+	says(t, cli.ExitNo, "used up", "join", token, spare, "--no-serve", listen())
 	s.kill(2)
-	realnettest.Until(t, "n3 to be missed", func() bool { v := look(t.Context(), s.addresses); return v.Size == 3 && v.Members[2].HeardMs > 300 })
-	says(t, exitNo, "no majority without n3", "members", "remove", "n2", n1)
+	realnettest.Until(t, "n3 to be missed", func() bool {
+		v := status.Ask(t.Context(), s.addresses)
+		return v.Size == 3 && v.Members[2].HeardMs > 300
+	})
+	says(t, cli.ExitNo, "no majority without n3", "members", "remove", "n2", n1)
 	for range 2 {
-		says(t, exitOK, "2 of 2 needed", "members", "remove", "n3", n1)
-		says(t, exitConfig, "parleyd join", "serve", "--data", s.dirs[2])
+		says(t, cli.ExitOK, "2 of 2 needed", "members", "remove", "n3", n1)
+		says(t, cli.ExitConfig, "parleyd join", "serve", "--data", s.dirs[2])
 	}
-	says(t, exitConfig, "was removed", "recover", "--data", s.dirs[2])
+	says(t, cli.ExitConfig, "was removed", "recover", "--data", s.dirs[2])
 	for _, address := range []string{"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1", "::1:2056"} {
-		says(t, exitUsage, address, "init", "--name", "n1", "--peers", "n1="+address, spare)
-		says(t, exitUsage, address, "init", "--advertise", address, spare)
-		says(t, exitUsage, address, "serve", "--advertise", address, n1)
+		says(t, cli.ExitUsage, address, "init", "--name", "n1", "--peers", "n1="+address, spare)
+		says(t, cli.ExitUsage, address, "init", "--advertise", address, spare)
+		says(t, cli.ExitUsage, address, "serve", "--advertise", address, n1)
 	}
 }
 
@@ -265,9 +270,9 @@ func TestJoinNeedsItsCode(t *testing.T) {
 			t.Fatalf("join: %v", err)
 		}
 	}
-	says(t, exitOK, "down, never heard", "members", "--data", s.dirs[0])
-	says(t, exitConfig, "has not got the cluster's data", "recover", "--force", "--data", again)
-	says(t, exitConfig, "is the address of n1", "serve", "--advertise", s.addresses[0], "--data", again)
+	says(t, cli.ExitOK, "down, never heard", "members", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "has not got the cluster's data", "recover", "--force", "--data", again)
+	says(t, cli.ExitConfig, "is the address of n1", "serve", "--advertise", s.addresses[0], "--data", again)
 	token.Code[0]++
 	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil || !strings.Contains(err.Error(), "not known") {
 		t.Errorf("with another code: %v", err)

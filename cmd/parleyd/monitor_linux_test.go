@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/monitor"
@@ -39,7 +40,7 @@ func TestBackupSchedule(t *testing.T) {
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "2"))
 	s.logs(0, "the backup has failed")
 	s.leader()
-	says(t, exitNo, "not a directory", "status", "--data", s.dirs[0])
+	says(t, cli.ExitNo, "not a directory", "status", "--data", s.dirs[0])
 	wantNil(t, os.Remove(dir))
 	s.logs(0, "backup made")
 	other := filepath.Join(dir, "parley-00000000-n1-20200101T000000Z.backup")
@@ -49,14 +50,14 @@ func TestBackupSchedule(t *testing.T) {
 		made = regexp.MustCompile(`verified" file=(\S+)`).FindAllStringSubmatch(s.running[0].Log.String(), -1)
 		return len(made) >= 3
 	})
-	says(t, exitOK, "the last good backup of n1 is", "status", "--data", s.dirs[0])
+	says(t, cli.ExitOK, "the last good backup of n1 is", "status", "--data", s.dirs[0])
 	s.signal(0, syscall.SIGTERM)
 	s.wait(0)
 	left, _ := filepath.Glob(filepath.Join(dir, "parley-*"))
 	if len(left) < 3 || left[0] != other || left[1] == made[0][1] {
 		t.Fatalf("made %q, left are %q", made, left)
 	}
-	says(t, exitOK, "", "backup", "verify", left[2])
+	says(t, cli.ExitOK, "", "backup", "verify", left[2])
 }
 
 // startPrometheus runs the files of docs/monitoring with short times. It gives a way to wait until a query has results.
@@ -66,7 +67,7 @@ func startPrometheus(t *testing.T, targets []string) (await func(query string)) 
 		text, err := os.ReadFile("../../docs/monitoring/" + name)
 		wantNil(t, err)
 		quick := regexp.MustCompile(`(for|_interval): \w+`).ReplaceAllString(string(text), "$1: 500ms")
-		wantNil(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(quick, defaultMetrics, strings.Join(targets, `","`), 1)), 0o600))
+		wantNil(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(quick, "127.0.0.1:2057", strings.Join(targets, `","`), 1)), 0o600))
 	}
 	cmd := exec.Command(tier.Tool(t, "prometheus"), "--web.listen-address", address, "--log.level", "error",
 		"--config.file", "prometheus.yml", "--storage.tsdb.path", "data")

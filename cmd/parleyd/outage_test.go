@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -242,8 +244,8 @@ func (o *outage) over() {
 
 // up says whether a server runs and has saved all that was said.
 func (s *servers) up(i int) bool {
-	v := look(context.Background(), s.addresses)
-	return slices.ContainsFunc(v.Members, func(m memberView) bool {
+	v := status.Ask(context.Background(), s.addresses)
+	return slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
 		return m.ID == name(i) && m.State != "down" && m.Durable >= v.Index
 	})
 }
@@ -349,7 +351,7 @@ func TestReadsFailAtEveryStart(t *testing.T) {
 	for range 150 {
 		c.tell(fmt.Sprint(len(c.acked), strings.Repeat(" long", 1000)))
 	}
-	before := s.level()
+	before := s.digest()
 	starts := []int{1, 20, 60}
 	if *occurrences > 1 {
 		starts = []int{1, 3, 10, 20, 40, 60, 100, 150, 200, 300}
@@ -372,7 +374,7 @@ func TestReadsFailAtEveryStart(t *testing.T) {
 			o.explained()
 		}
 		s.startAll()
-		if after := s.level(); after != before {
+		if after := s.digest(); after != before {
 			t.Errorf("from read %d: digest %s before, %s after", first, before, after)
 		}
 		for i := range s.running {
@@ -399,7 +401,7 @@ func TestReadsFailForEver(t *testing.T) {
 	code := s.wait(0)
 	_, last, _ := strings.Cut(o.said(), "parleyd: ")
 	what, hint, ok := strings.Cut(last, "\nhint: ")
-	if code != exitDisk || !ok || !strings.Contains(what, "input/output error") || len(hint) < 20 {
+	if code != cli.ExitDisk || !ok || !strings.Contains(what, "input/output error") || len(hint) < 20 {
 		t.Errorf("it ended with %d and said\n%s", code, o.said())
 	}
 	s.start(0)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -63,10 +64,10 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 		}
 	}
 	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{data}, running: make([]*proctest.Process, 1)}
-	says(t, exitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.addresses[0])
+	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", data, "--peers", "n1="+s.addresses[0])
 	belongs("init")
 	for _, args := range [][]string{{"verify"}, {"log", "inspect"}, {"backup", "create", filepath.Join(dir, "b")}, {"verify", "--deep"}} {
-		says(t, exitOK, "", append(args, "--data", data)...)
+		says(t, cli.ExitOK, "", append(args, "--data", data)...)
 		belongs(strings.Join(args, " "))
 	}
 	s.launch(0, as(0, program, "serve", "--data", data, "--ballast", "0"))
@@ -116,7 +117,7 @@ func TestAnotherUsersDirectory(t *testing.T) {
 			var said bytes.Buffer
 			cmd.Stderr = &said
 			_ = cmd.Run()
-			if code := cmd.ProcessState.ExitCode(); code != exitConfig || !strings.Contains(said.String(), want+" belongs to root, and this is nobody") ||
+			if code := cmd.ProcessState.ExitCode(); code != cli.ExitConfig || !strings.Contains(said.String(), want+" belongs to root, and this is nobody") ||
 				!strings.Contains(said.String(), "chown -R nobody "+data) {
 				t.Errorf("%v: %d %s", args, code, said.String())
 			}
@@ -138,26 +139,26 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	elsewhere := t.TempDir()
-	says(t, exitOK, "", "init", "--name", "n1", "--data", disk, "--peers", "n1=127.0.0.1:1")
-	says(t, exitOK, "", "verify", "--data", disk)
+	says(t, cli.ExitOK, "", "init", "--name", "n1", "--data", disk, "--peers", "n1=127.0.0.1:1")
+	says(t, cli.ExitOK, "", "verify", "--data", disk)
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT|syscall.MS_RDONLY, "size=8m"); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(elsewhere, "b")
-	says(t, exitOK, "", "backup", "create", file, "--data", disk)
-	says(t, exitConfig, "mount the file system for writing", "serve", "--data", disk)
-	says(t, exitConfig, "mount the file system for writing", "init", "--name", "n1", "--data", filepath.Join(disk, "n2"))
-	says(t, exitConfig, "choose another place for the backup", "backup", "create", filepath.Join(disk, "b"), "--data", disk)
+	says(t, cli.ExitOK, "", "backup", "create", file, "--data", disk)
+	says(t, cli.ExitConfig, "mount the file system for writing", "serve", "--data", disk)
+	says(t, cli.ExitConfig, "mount the file system for writing", "init", "--name", "n1", "--data", filepath.Join(disk, "n2"))
+	says(t, cli.ExitConfig, "choose another place for the backup", "backup", "create", filepath.Join(disk, "b"), "--data", disk)
 
-	says(t, exitConfig, "mkdir -p", "backup", "create", filepath.Join(elsewhere, "none", "b"), "--data", disk)
-	says(t, exitConfig, "is a file, not a directory", "backup", "create", filepath.Join(file, "b"), "--data", disk)
-	says(t, exitConfig, "is a file, not a directory", "init", "--name", "n1", "--data", file)
-	says(t, exitConfig, "is a file, not a directory", "backup", "restore", file, "--name", "n1", "--data", filepath.Join(file, "n1"))
-	says(t, exitConfig, "is a file, not a directory", "serve", "--data", file)
+	says(t, cli.ExitConfig, "mkdir -p", "backup", "create", filepath.Join(elsewhere, "none", "b"), "--data", disk)
+	says(t, cli.ExitConfig, "is a file, not a directory", "backup", "create", filepath.Join(file, "b"), "--data", disk)
+	says(t, cli.ExitConfig, "is a file, not a directory", "init", "--name", "n1", "--data", file)
+	says(t, cli.ExitConfig, "is a file, not a directory", "backup", "restore", file, "--name", "n1", "--data", filepath.Join(file, "n1"))
+	says(t, cli.ExitConfig, "is a file, not a directory", "serve", "--data", file)
 
 	tiny := smallDisk(t, "64k")
-	says(t, exitDisk, "make room there", "init", "--name", "n1", "--data", filepath.Join(tiny, "n1"))
-	says(t, exitDisk, "make room there", "backup", "restore", file, "--name", "n1", "--data", tiny)
+	says(t, cli.ExitDisk, "make room there", "init", "--name", "n1", "--data", filepath.Join(tiny, "n1"))
+	says(t, cli.ExitDisk, "make room there", "backup", "restore", file, "--name", "n1", "--data", tiny)
 	nothingIn(t, tiny)
 }
 

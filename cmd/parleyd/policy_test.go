@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
@@ -28,7 +29,7 @@ func TestInitTeam(t *testing.T) {
 	} {
 		o, want := operator{t: t, dir: t.TempDir()}, chat.DefaultSettings()
 		change(&want)
-		o.sees("init "+flags, exitOK, "made directory")
+		o.sees("init "+flags, cli.ExitOK, "made directory")
 		home, err := realnet.LoadHome(o.dir)
 		if err != nil || home.Settings != want {
 			t.Fatalf("init %s: %+v, %v", flags, home, err)
@@ -37,7 +38,7 @@ func TestInitTeam(t *testing.T) {
 			t.Errorf("init %s: the token %.8s has %+v, %v", flags, home.Token(), birth.Settings, err)
 		}
 	}
-	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily", exitUsage, `--backup-every cannot be "daily", want off or 1s to 365d`)
+	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily", cli.ExitUsage, `--backup-every cannot be "daily", want off or 1s to 365d`)
 }
 
 // A server that joins a team makes backups and refuses short passwords without any flag, and follows parleyd set. Its own flags win.
@@ -50,16 +51,16 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	s.join(token)
 	first, joined := operator{t, s.dirs[0], "short\n"}, operator{t, s.dirs[1], "short\n"}
 	s.logs(1, "backup made")
-	joined.sees("backup schedule", exitOK, "every 1d in "+defaultBackupFolder(joined.dir)+", and keeps 7")
-	first.sees("backup schedule", exitOK, "makes no backups")
-	joined.sees("set min-password 12", exitOK, "min-password is 12")
+	joined.sees("backup schedule", cli.ExitOK, "every 1d in "+filepath.Join(joined.dir, "backups")+", and keeps 7")
+	first.sees("backup schedule", cli.ExitOK, "makes no backups")
+	joined.sees("set min-password 12", cli.ExitOK, "min-password is 12")
 	ada := realnettest.NewPerson("ada", "short", s.addresses[:1])
 	defer ada.Close()
 	if r, err := ada.Command(patient(t), chat.Signup{Name: "ada"}); err != nil || r.Code != "" {
 		t.Fatalf("a signup at the server that takes any password: %q, %v", r.Code, err)
 	}
-	joined.sees("user passwd ada", exitNo, "at least 12 characters")
-	first.sees("set backup-every off", exitOK, "backup-every is off")
+	joined.sees("user passwd ada", cli.ExitNo, "at least 12 characters")
+	first.sees("set backup-every off", cli.ExitOK, "backup-every is off")
 	s.logs(1, "no more backups go to this folder")
 	late := s.join(token)
 	if s.logs(late, "this server makes no backups"); strings.Contains(s.running[late].Log.String(), "backup made") {

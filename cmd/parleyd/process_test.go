@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/raft"
 	"parley/internal/proctest"
 	"parley/realnet"
@@ -128,7 +129,7 @@ func (s *servers) leader() int {
 	s.t.Helper()
 	leader := -1
 	realnettest.Until(s.t, "a leader", func() bool {
-		v := look(context.Background(), s.addresses)
+		v := status.Ask(context.Background(), s.addresses)
 		lowest := slices.IndexFunc(s.running, (*proctest.Process).Running)
 		for i := range s.running {
 			if v.Leader == name(i) && (i == lowest || v.LeadsMs > 500) { // any other may hand over in its first moments
@@ -140,16 +141,14 @@ func (s *servers) leader() int {
 	return leader
 }
 
-// level waits until all servers stand at one index, and gives it with the digest that all have.
-func (s *servers) level() string {
+// level waits until all servers stand at one index, with the same digest.
+func (s *servers) level() {
 	s.t.Helper()
-	var digest string
 	realnettest.Until(s.t, "all servers level", func() bool {
-		v := look(context.Background(), s.addresses)
+		v := status.Ask(context.Background(), s.addresses)
 		if v.Up != len(s.running) || v.Leader == "" || v.Index == 0 { // who leads has an entry of its own
 			return false
 		}
-		digest = ""
 		for _, m := range v.Members {
 			if m.Agrees == "differs" {
 				s.t.Fatalf("digests differ: %+v", v.Members)
@@ -157,11 +156,20 @@ func (s *servers) level() string {
 			if m.Agrees != "ok" || m.Durable != v.Index {
 				return false
 			}
-			digest = fmt.Sprintf("%x", m.digest)
 		}
 		return true
 	})
-	return digest
+}
+
+// digest waits as level does, and returns the digest that all servers have.
+func (s *servers) digest() string {
+	s.t.Helper()
+	s.level()
+	reply, err := realnet.AskStatus(patient(s.t), s.addresses[0])
+	if err != nil || len(reply.GetDigest()) == 0 {
+		s.t.Fatalf("n1 tells no digest: %v", err)
+	}
+	return fmt.Sprintf("%x", reply.GetDigest())
 }
 
 func patient(t testing.TB) context.Context {

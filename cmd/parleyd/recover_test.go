@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
@@ -54,8 +55,8 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	s.kill(lost[0])
 	s.kill(lost[1])
 	inLog := say() // unless the leader has stepped down already
-	says(t, exitConfig, "in use", "recover", "--data", dir)
-	says(t, exitConfig, "--force", "recover", "--data", s.dirs[lost[0]])
+	says(t, cli.ExitConfig, "in use", "recover", "--data", dir)
+	says(t, cli.ExitConfig, "--force", "recover", "--data", s.dirs[lost[0]])
 	s.kill(last)
 	pending := say()
 	if code, out, stderr := outcome(t, "recover", "--data", dir); code != 0 || !strings.Contains(out, "before-recover-") {
@@ -64,7 +65,7 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	s.start(last)
 	await(inLog)
 	await(pending)
-	says(t, exitConfig, "recovered already", "recover", "--data", s.dirs[lost[0]])
+	says(t, cli.ExitConfig, "recovered already", "recover", "--data", s.dirs[lost[0]])
 
 	s.kill(last)
 	s.start(lost[0])
@@ -87,9 +88,9 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 func TestRecoverDamagedServer(t *testing.T) {
 	s := cluster(t, 1)
 	dir := s.dirs[s.leader()]
-	says(t, exitOK, "", "set", "registration", "invite", "--data", dir)
-	says(t, exitOK, "", "set", "registration", "open", "--data", dir)
-	says(t, exitOK, "", "set", "login-policy", "multi", "--data", dir)
+	says(t, cli.ExitOK, "", "set", "registration", "invite", "--data", dir)
+	says(t, cli.ExitOK, "", "set", "registration", "open", "--data", dir)
+	says(t, cli.ExitOK, "", "set", "login-policy", "multi", "--data", dir)
 	ada := realnettest.NewPerson("ada", "", s.addresses)
 	defer ada.Close()
 	ada.Signup(t)
@@ -104,7 +105,7 @@ func TestRecoverDamagedServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	says(t, exitUsage, "--advertise", "recover", "--data", dir, "--advertise", "nowhere")
+	says(t, cli.ExitUsage, "--advertise", "recover", "--data", dir, "--advertise", "nowhere")
 	code, out, stderr := outcome(t, "recover", "--data", dir)
 	if code != 0 || !strings.Contains(out, "missing, or not certain") {
 		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
@@ -113,5 +114,5 @@ func TestRecoverDamagedServer(t *testing.T) {
 	if h, err := realnet.LoadHome(dir); err != nil || !h.Settings.MultiLogin || h.Settings.InviteOnly {
 		t.Errorf("the recovered server: %+v, %v", h, err)
 	}
-	says(t, exitOK, "", "verify", "--deep", "--data", dir)
+	says(t, cli.ExitOK, "", "verify", "--deep", "--data", dir)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/cmd/internal/helppage"
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/refpage"
 )
 
@@ -13,7 +14,7 @@ var rewrite = flag.Bool("rewrite", false, "write docs/reference/parleyd.md anew"
 
 // The reference has the whole help, and the help explains every command, flag, variable and exit code.
 func TestParleydReference(t *testing.T) {
-	page, faults := helppage.Write(newRoot(stdio{}))
+	page, faults := helppage.Write(newRoot(cli.Stdio{}))
 	for _, fault := range faults {
 		t.Error(fault)
 	}
@@ -21,7 +22,7 @@ func TestParleydReference(t *testing.T) {
 	for _, name := range helppage.MissingVariables(t, tree, environmentHelp, "cmd/parleyd", "cmd/internal", "realnet") {
 		t.Errorf("environmentHelp does not explain %s", name)
 	}
-	for _, name := range helppage.MissingExitCodes(t, tree, exitCodesHelp, "cmd/parleyd/main.go", "exit") {
+	for _, name := range helppage.MissingExitCodes(t, tree, exitCodesHelp, "cmd/parleyd/internal/cli/exit.go", "Exit") {
 		t.Errorf("exitCodesHelp does not explain %s", name)
 	}
 	refpage.Check(t, "../../docs/reference/parleyd.md", "go test ./cmd/parleyd -run Reference -rewrite", page, *rewrite)

@@ -2,23 +2,26 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/sqlite"
 )
 
 // says runs parleyd and compares its exit code and a piece of what it prints on standard error, or anywhere if it works.
 func says(t *testing.T, code int, text string, args ...string) {
 	t.Helper()
 	got, stdout, stderr := outcome(t, args...)
-	if got != code || !strings.Contains(stderr+either(code == exitOK, stdout, ""), text) {
+	if got != code || !strings.Contains(stderr+cli.Either(code == cli.ExitOK, stdout, ""), text) {
 		t.Errorf("parleyd %s: code %d, want %d with %q, said\n%s%s", strings.Join(args, " "), got, code, text, stdout, stderr)
 	}
 }
@@ -30,20 +33,20 @@ func TestRefusals(t *testing.T) {
 	s := found(t, 3)
 	other := found(t, 3)
 	empty := t.TempDir()
-	says(t, exitUsage, "serve needs --data", "serve")
-	says(t, exitUsage, "unknown flag", "serve", "--nonsense")
-	says(t, exitUsage, "unknown command", "nonsense")
-	says(t, exitUsage, "takes no argument", "serve", "nonsense")
-	says(t, exitUsage, "they are n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
-	says(t, exitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
-	says(t, exitUsage, "not a cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
-	says(t, exitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
-	says(t, exitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
-	says(t, exitUsage, "is in the token already", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
-	says(t, exitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
-	says(t, exitConfig, "there is data already", "init", "--name", "n1", "--data", s.dirs[0])
-	says(t, exitConfig, "holds no server", "serve", "--data", empty)
-	says(t, exitNoQuorum, "no server answers", "status", "--data", s.dirs[0])
+	says(t, cli.ExitUsage, "serve needs --data", "serve")
+	says(t, cli.ExitUsage, "unknown flag", "serve", "--nonsense")
+	says(t, cli.ExitUsage, "unknown command", "nonsense")
+	says(t, cli.ExitUsage, "takes no argument", "serve", "nonsense")
+	says(t, cli.ExitUsage, "they are n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "not a cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "is in the token already", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
+	says(t, cli.ExitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitConfig, "there is data already", "init", "--name", "n1", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "holds no server", "serve", "--data", empty)
+	says(t, cli.ExitNoQuorum, "no server answers", "status", "--data", s.dirs[0])
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
 		t.Errorf("something was left behind: %v %v", entries, err)
 	}
@@ -54,16 +57,16 @@ func TestRefusals(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(foreign, "store")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, exitConfig, "no store", "serve", "--data", foreign)
+	says(t, cli.ExitConfig, "no store", "serve", "--data", foreign)
 	copyTree(t, filepath.Join(other.dirs[0], "store"), filepath.Join(foreign, "store"))
-	says(t, exitConfig, "belongs to cluster", "serve", "--data", foreign)
+	says(t, cli.ExitConfig, "belongs to cluster", "serve", "--data", foreign)
 	if err := os.Chmod(filepath.Join(foreign, "node.json"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	says(t, exitConfig, "is open to others", "serve", "--data", foreign)
+	says(t, cli.ExitConfig, "is open to others", "serve", "--data", foreign)
 	s.startAll()
 	s.leader()
-	says(t, exitConfig, "in use", "serve", "--data", s.dirs[0], "--listen", "127.0.0.1:0")
+	says(t, cli.ExitConfig, "in use", "serve", "--data", s.dirs[0], "--listen", "127.0.0.1:0")
 }
 
 // A server whose directory was wiped and made again under its old name has forgotten what it
@@ -83,7 +86,7 @@ func TestWipedDirectoryRefused(t *testing.T) {
 	if err := os.RemoveAll(s.dirs[victim]); err != nil {
 		t.Fatal(err)
 	}
-	says(t, exitConfig, "holds no server", "serve", "--data", s.dirs[victim])
+	says(t, cli.ExitConfig, "holds no server", "serve", "--data", s.dirs[victim])
 	says(t, 0, "made", "init", "--name", name(victim), "--data", s.dirs[victim], "--cluster", token)
 	s.start(victim)
 	s.refused(victim, "made anew")
@@ -98,7 +101,7 @@ func TestWipedDirectoryRefused(t *testing.T) {
 func (s *servers) refused(i int, why string) {
 	s.t.Helper()
 	code, log := s.wait(i), s.running[i].Log.String()
-	if code != exitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server off") {
+	if code != cli.ExitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server off") {
 		s.t.Errorf("%s ended with %d, and did not say %q:\n%s", name(i), code, why, log)
 	}
 }
@@ -136,8 +139,8 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 	}
 	s.start(victim)
 	s.refused(victim, "in another life")
-	says(t, exitDisk, "restored from an older copy", "serve", "--data", dir)
-	says(t, exitDisk, "nothing is condemned, because this server must not run again", "condemn", "--data", dir)
+	says(t, cli.ExitDisk, "restored from an older copy", "serve", "--data", dir)
+	says(t, cli.ExitDisk, "nothing is condemned, because this server must not run again", "condemn", "--data", dir)
 	c.say(10)
 
 	move(dir, older)
@@ -158,7 +161,7 @@ func TestTwinRefused(t *testing.T) {
 	c := talk(t, s)
 	c.say(10)
 	s.level()
-	says(t, exitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
+	says(t, cli.ExitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
 	c.say(10)
 	s.level()
 	c.check(realnettest.NewFeed(c.bob))
@@ -202,16 +205,35 @@ func tokenOf(t *testing.T, dir string) string {
 	return home.Token()
 }
 
-// After a disk has hung, the exit code is found without a look at it.
-func TestHungDiskIsNotReadAgain(t *testing.T) {
-	dir := t.TempDir()
-	if err := syscall.Mkfifo(filepath.Join(dir, "node.json"), 0o600); err != nil { // to open it takes for ever
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- refuse(dir, &realnet.FatalError{Doing: "save", Err: realnet.ErrHung}) }()
-	realnettest.Until(t, "the exit code", func() bool { return len(ended) > 0 })
-	if exit, ok := errors.AsType[*exitError](<-ended); !ok || exit.code != exitDisk {
-		t.Errorf("it ends with %v, want exit code %d", exit, exitDisk)
+// Whatever ends a server or keeps it from starting has a remedy, and that is true for one server and for several. A disk
+// that failed is told from a wrong directory.
+func TestOpenError(t *testing.T) {
+	several, alone := found(t, 3).dirs[0], found(t, 1).dirs[0]
+	for _, c := range []struct {
+		err            error
+		code           int
+		several, alone string
+	}{
+		{&sqlite.Refused{Reason: sqlite.Damaged, Hint: "leave it"}, cli.ExitDisk, "leave it", "there is no other server"},
+		{sqlite.RolledBack("older"), cli.ExitDisk, "parleyd recover", "parleyd backup create"},
+		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "use the newer one"}, cli.ExitConfig, "use the newer one", "use the newer one"},
+		{&sqlite.Refused{Reason: sqlite.Missing, Hint: "init"}, cli.ExitConfig, "keep this server off", "backup restore"},
+		{syscall.EROFS, cli.ExitConfig, "mount the file system for writing", "mount the file system for writing"},
+		{syscall.EACCES, cli.ExitConfig, "chown", "chown"},
+		{syscall.EPERM, cli.ExitConfig, "chattr -i", "chattr -i"},
+		{syscall.EADDRINUSE, cli.ExitConfig, "--advertise", "--advertise"},
+		{syscall.ENOSPC, cli.ExitDisk, "make room", "make room"},
+		{syscall.EDQUOT, cli.ExitDisk, "raise the quota", "raise the quota"},
+		{syscall.EMFILE, cli.ExitDisk, "ulimit -n", "ulimit -n"},
+		{syscall.EIO, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
+		{&realnet.FatalError{Doing: "save", Err: errors.New("late")}, cli.ExitDisk, "the others go on", "Nobody else has what is on it"},
+		{errors.New("says it all"), cli.ExitConfig, "", ""},
+	} {
+		for dir, hint := range map[string]string{several: c.several, alone: c.alone} {
+			var exit *cli.Error
+			if err := cli.ExplainDataError(dir, fmt.Errorf("open: %w", c.err)); !errors.As(err, &exit) || exit.Code != c.code || !strings.Contains(exit.Hint, hint) {
+				t.Errorf("%v: %+v", c.err, exit)
+			}
+		}
 	}
 }

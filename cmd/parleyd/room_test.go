@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -15,11 +16,11 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()
 	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
-	o.sees("upgrade", exitOK, "is in force")
-	o.sees("set", exitOK, "daily-bytes 67108864")
-	o.sees("set max-rooms 0", exitUsage, "want 1 to")
-	o.sees("set daily-bytes 200", exitOK, "off while send-rate is 0")
-	o.sees("set send-rate 5", exitOK, "send-rate is 5")
+	o.sees("upgrade", cli.ExitOK, "is in force")
+	o.sees("set", cli.ExitOK, "daily-bytes 67108864")
+	o.sees("set max-rooms 0", cli.ExitUsage, "want 1 to")
+	o.sees("set daily-bytes 200", cli.ExitOK, "off while send-rate is 0")
+	o.sees("set send-rate 5", cli.ExitOK, "send-rate is 5")
 	eve := realnettest.NewPerson("eve", "password of eve", c.Addresses())
 	defer eve.Close()
 	eve.Signup(t)
@@ -34,10 +35,10 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	c.Stop(leader)
 	does(chat.Send{To: "#junk", Body: "two"}, chat.DailyLimit)
 
-	o.sees("user delete eve --yes", exitOK, "is deleted")
-	o.sees("room clean --yes", exitUsage, "NAME|--abandoned")
-	o.sees("room clean eve", exitUsage, "add --yes")
-	o.sees("room clean nobody --yes", exitNo, `no account has had the name "nobody"`)
-	o.sees("room clean eve --yes", exitOK, "rooms archived: 1,")
-	o.sees("room clean eve --yes", exitOK, "rooms archived: 0,")
+	o.sees("user delete eve --yes", cli.ExitOK, "is deleted")
+	o.sees("room clean --yes", cli.ExitUsage, "NAME|--abandoned")
+	o.sees("room clean eve", cli.ExitUsage, "add --yes")
+	o.sees("room clean nobody --yes", cli.ExitNo, `no account has had the name "nobody"`)
+	o.sees("room clean eve --yes", cli.ExitOK, "rooms archived: 1,")
+	o.sees("room clean eve --yes", cli.ExitOK, "rooms archived: 0,")
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -46,8 +47,8 @@ func TestScratchWithoutRoom(t *testing.T) {
 	tiny, roomy := smallDisk(t, "64k"), t.TempDir()
 	t.Setenv("TMPDIR", tiny)
 	file := filepath.Join(roomy, "b")
-	says(t, exitOK, "", "backup", "create", file, "--data", s.dirs[0])
-	says(t, exitOK, "", "backup", "verify", file)
+	says(t, cli.ExitOK, "", "backup", "create", file, "--data", s.dirs[0])
+	says(t, cli.ExitOK, "", "backup", "verify", file)
 	for _, args := range [][]string{
 		{"backup", "create", filepath.Join(tiny, "b"), "--data", s.dirs[0]},
 		{"backup", "create", "-", "--data", s.dirs[0]},
@@ -55,10 +56,10 @@ func TestScratchWithoutRoom(t *testing.T) {
 		{"backup", "verify", file, "--scratch", tiny},
 		{"verify", "--deep", "--data", s.dirs[0]},
 	} {
-		says(t, exitDisk, "no room for temporary data in "+tiny, args...)
+		says(t, cli.ExitDisk, "no room for temporary data in "+tiny, args...)
 		nothingIn(t, tiny)
 	}
-	says(t, exitOK, "", "verify", "--deep", "--data", s.dirs[0], "--scratch", roomy)
+	says(t, cli.ExitOK, "", "verify", "--deep", "--data", s.dirs[0], "--scratch", roomy)
 	restore := func(scratch ...string) (int, string) {
 		t.Helper()
 		cmd := parleyd(append([]string{"backup", "restore", "-", "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1")}, scratch...)...)
@@ -71,10 +72,10 @@ func TestScratchWithoutRoom(t *testing.T) {
 		said, _ := cmd.CombinedOutput()
 		return cmd.ProcessState.ExitCode(), string(said)
 	}
-	if code, said := restore(); code != exitDisk || !strings.Contains(said, "--scratch DIR") {
+	if code, said := restore(); code != cli.ExitDisk || !strings.Contains(said, "--scratch DIR") {
 		t.Errorf("%d %s", code, said)
 	}
-	if code, said := restore("--scratch", roomy); code != exitNo || !strings.Contains(said, "standard input") { // it is read to its end
+	if code, said := restore("--scratch", roomy); code != cli.ExitNo || !strings.Contains(said, "standard input") { // it is read to its end
 		t.Errorf("%d %s", code, said)
 	}
 	if err := os.Remove(file); err != nil {
@@ -91,7 +92,7 @@ func TestABackupThroughAPipe(t *testing.T) {
 		t.Fatalf("%d %.20q %s", code, text, stderr)
 	}
 	for _, args := range [][]string{{"backup", "verify", "-"}, {"backup", "restore", "-", "--name", "n1", "--data", filepath.Join(t.TempDir(), "n1")}} {
-		for cut, want := range []int{exitOK, exitNo} {
+		for cut, want := range []int{cli.ExitOK, cli.ExitNo} {
 			cmd := parleyd(args...)
 			cmd.Stdin = strings.NewReader(text[:len(text)-cut])
 			out, _ := cmd.CombinedOutput()
@@ -136,7 +137,7 @@ func TestABackupIsInterrupted(t *testing.T) {
 	cmd := parleyd("backup", "create", filepath.Join(dir, "b"), "--data", s.dirs[0])
 	var said bytes.Buffer
 	cmd.Stderr = &said
-	if code := stopAtWork(t, cmd, dir); code != exitNo || !strings.Contains(said.String(), "interrupted") {
+	if code := stopAtWork(t, cmd, dir); code != cli.ExitNo || !strings.Contains(said.String(), "interrupted") {
 		t.Errorf("%d %s", code, said.String())
 	}
 	nothingIn(t, dir)

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
-	"parley/realnet/wire"
 )
 
 // operator runs commands in this process, with --data.
@@ -25,7 +25,7 @@ type operator struct {
 func (o operator) sees(command string, code int, want string) {
 	o.t.Helper()
 	var out bytes.Buffer
-	got := run(append(strings.Fields(command), "--data", o.dir), stdio{strings.NewReader(o.stdin), &out, &out})
+	got := run(append(strings.Fields(command), "--data", o.dir), cli.Stdio{In: strings.NewReader(o.stdin), Out: &out, Err: &out})
 	if got != code || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 		o.t.Fatalf("%s: exit %d, want %d and %q:\n%s", command, got, code, want, &out)
 	}
@@ -41,8 +41,8 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	o, other := operator{t: t, dir: c.Dir((leader + 1) % 3)}, operator{t: t, dir: c.Dir(leader)}
 	twice := func(command, want string) {
 		t.Helper()
-		o.sees(command, exitOK, want)
-		o.sees(command, exitOK, want)
+		o.sees(command, cli.ExitOK, want)
+		o.sees(command, cli.ExitOK, want)
 	}
 	device := func(cmd chat.Command, password string, want chat.Code) {
 		t.Helper()
@@ -60,15 +60,15 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	device(login, "old", chat.OK)
 	twice("set registration closed --json", `"value":"closed"`)
 	device(chat.Signup{Name: "eve"}, "any", chat.RegistrationClosed)
-	other.sees("set", exitOK, "registration closed open, invite or closed")
+	other.sees("set", cli.ExitOK, "registration closed open, invite or closed")
 	c.Until("the new policy in the status", func() bool { return c.Status(leader).GetPolicy().GetMultiLogin() })
-	o.sees("set auth open", exitUsage, "auth is fixed")
-	o.sees("set max-body 0", exitUsage, "want 1 to 65536")
-	o.sees("set colour", exitUsage, "no setting")
+	o.sees("set auth open", cli.ExitUsage, "auth is fixed")
+	o.sees("set max-body 0", cli.ExitUsage, "want 1 to 65536")
+	o.sees("set colour", cli.ExitUsage, "no setting")
 
-	other.sees("user list", exitOK, "ada member online 2 0")
-	o.sees("user passwd ada", exitNo, "empty")
-	o.sees("user passwd ad", exitNo, "no account")
+	other.sees("user list", cli.ExitOK, "ada member online 2 0")
+	o.sees("user passwd ada", cli.ExitNo, "empty")
+	o.sees("user passwd ad", cli.ExitNo, "no account")
 	o.stdin = "new\n"
 	twice("user passwd ADA", "has the new password")
 	device(login, "old", "E_BAD_PASSWORD")
@@ -76,10 +76,10 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	device(login, "new", chat.Suspended)
 	twice("user resume ada", "can log in")
 	device(login, "new", chat.OK)
-	o.sees("user delete ada", exitUsage, "--yes")
-	o.sees("user delete ad --yes", exitNo, "no account")
+	o.sees("user delete ada", cli.ExitUsage, "--yes")
+	o.sees("user delete ad --yes", cli.ExitNo, "no account")
 	twice("user delete ada --yes", "ada is deleted")
-	other.sees("user list --json", exitOK, `"accounts":[]`)
+	other.sees("user list --json", cli.ExitOK, `"accounts":[]`)
 }
 
 // A server under a long path can be administered. It says which edits of node.json it ignores, and ends in order at SIGHUP.
@@ -100,16 +100,16 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	s.dirs[0] = o.dir
 	s.start(0)
 	s.leader()
-	o.sees("set login-policy", exitOK, "exclusive")
+	o.sees("set login-policy", cli.ExitOK, "exclusive")
 	s.signal(0, syscall.SIGHUP)
 	code, log := s.wait(0), s.running[0].Log.String()
 	for _, want := range []string{"Colour", "setting=login-policy", "hangup", "server stopped"} {
-		if code != exitOK || !strings.Contains(log, want) {
+		if code != cli.ExitOK || !strings.Contains(log, want) {
 			t.Fatalf("exit %d, want %q in\n%s", code, want, log)
 		}
 	}
-	o.sees("set", exitNobody, "start it")
-	o.sees("status --only", exitNoQuorum, "no server answers at")
+	o.sees("set", cli.ExitNobody, "start it")
+	o.sees("status --only", cli.ExitNoQuorum, "no server answers at")
 }
 
 // status says so when its servers are of two clusters, and can ask one alone.
@@ -117,26 +117,12 @@ func TestStatusOfTwoClustersAndOfOneServer(t *testing.T) {
 	a, b := realnettest.Start(t, realnettest.Options{Size: 1}), realnettest.Start(t, realnettest.Options{Size: 1})
 	both := append(a.Addresses(), b.Addresses()...)
 	a.Until("the other cluster is named", func() bool {
-		v := look(t.Context(), both)
-		return v.Health == "degraded" && strings.Contains(v.verdict().Error(), both[1]+" answers for another cluster")
+		code, _, stderr := outcome(t, "status", "--server", strings.Join(both, ","))
+		return code == cli.ExitNo && strings.Contains(stderr, both[1]+" answers for another cluster")
 	})
 	a.Until("one server is shown", func() bool {
 		code, out, _ := outcome(t, "status", "--only", "--server", both[1])
-		return code == exitOK && strings.HasPrefix(out, "n1 at "+both[1])
+		return code == cli.ExitOK && strings.HasPrefix(out, "n1 at "+both[1])
 	})
-	says(t, exitUsage, "asks one server", "status", "--only", "--server", strings.Join(both, ","))
-}
-
-// A server with a full disk is none that the cluster could count on.
-func TestStatusCountsFullDisksAsLost(t *testing.T) {
-	members := []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
-	for full, want := range []string{"can lose 1", "can lose 0", "takes no new", "takes no new"} {
-		replies := map[uint64]*wire.StatusReply{}
-		for i, m := range members {
-			replies[m.GetId()] = &wire.StatusReply{Id: m.GetId(), Members: members, Full: i < full}
-		}
-		if got := judge(replies).margin(); !strings.HasPrefix(got, want) {
-			t.Errorf("%d disks full: %q, want %q", full, got, want)
-		}
-	}
+	says(t, cli.ExitUsage, "asks one server", "status", "--only", "--server", strings.Join(both, ","))
 }

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/status"
 	"parley/realnet/realnettest"
-	"parley/realnet/wire"
 )
 
 // status exits with 0 when all is well, 1 when something is wrong, 2 without a majority.
@@ -23,10 +23,10 @@ func TestStatus(t *testing.T) {
 		s.signal(i, syscall.SIGKILL)
 		s.wait(i)
 		want := 1 + i
-		var v view
+		var v status.View
 		realnettest.Until(t, "the verdict", func() bool {
 			code, out, _ := outcome(t, "status", "--json", "--data", s.dirs[2])
-			v = view{}
+			v = status.View{}
 			if err := json.Unmarshal([]byte(out), &v); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
@@ -34,17 +34,6 @@ func TestStatus(t *testing.T) {
 		})
 		if v.Size != 3 || len(v.Members) != 3 || v.Members[i].State != "down" {
 			t.Errorf("%+v", v)
-		}
-	}
-}
-
-// A copy from before a repair is told of once the server has its data again: until then the reason for the repair is.
-func TestStatusTellsOfACopyFromBeforeARepair(t *testing.T) {
-	members := []*wire.MemberStatus{{Id: 1, Address: "127.0.0.1:2056"}}
-	for quarantine, want := range map[string]string{"": "keeps the damaged one in store/before-repair", "damaged": "n1 is fetching its data again: damaged"} {
-		v := judge(map[uint64]*wire.StatusReply{1: {Id: 1, Role: wire.Role_ROLE_LEADER, Leader: 1, Members: members, Quarantine: quarantine, Aside: true}})
-		if v.Health != "degraded" || len(v.Wrong) != 1 || !strings.Contains(v.Wrong[0], want) || !v.Members[0].Aside {
-			t.Errorf("quarantine %q: %s, %q", quarantine, v.Health, v.Wrong)
 		}
 	}
 }

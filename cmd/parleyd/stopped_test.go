@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -45,8 +46,8 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 			t.Errorf("something is left beside the backup: %v", left)
 		}
 
-		says(t, exitOK, "the log of n1 ends with entry", "verify", "--data", s.dirs[0])
-		says(t, exitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.dirs[0])
+		says(t, cli.ExitOK, "the log of n1 ends with entry", "verify", "--data", s.dirs[0])
+		says(t, cli.ExitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.dirs[0])
 		follows(t, s.dirs[0], "an empty cluster", "--deep")
 		follows(t, s.dirs[0], "the backup", "--since", file)
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -37,7 +39,7 @@ func (s *servers) startAndWait(i int) {
 func (s *servers) superseded(i, since int) {
 	s.t.Helper()
 	code, log := s.wait(i), s.running[i].Log.String()[since:]
-	if code != exitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
+	if code != cli.ExitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
 		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
 	}
 	if !strings.Contains(log, "parleyd backup create FILE --data "+s.dirs[i]+" saves") {
@@ -81,7 +83,7 @@ func TestOldServersStopForGood(t *testing.T) {
 	s.returns(0)
 	s.warns(2, "n1 of the cluster before this one was started", true)
 
-	says(t, exitConfig, "stopped for good", "status", "--data", s.dirs[0])
+	says(t, cli.ExitConfig, "stopped for good", "status", "--data", s.dirs[0])
 
 	s.kill(2)
 	since := s.running[1].Log.Len()
@@ -121,11 +123,11 @@ func TestDrillsStopNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	copyTree(t, s.dirs[2], s.dirs[copied])
-	if err := errors.Join(os.Remove(filepath.Join(s.dirs[copied], "contact.json")), remember(s.dirs[copied], remembered{"backups": t.TempDir()})); err != nil {
+	if err := errors.Join(os.Remove(filepath.Join(s.dirs[copied], "contact.json")), setup.Remember(s.dirs[copied], setup.Remembered{"backups": t.TempDir()})); err != nil {
 		t.Fatal(err) // version 0.2 leaves no such file, so nothing shows that this is a copy
 	}
 	s.on(copied, "recover", "--advertise", s.addresses[copied])
-	if r, err := recall(s.dirs[copied]); r["backups"] != "" || r[spareEarlier] == "" {
+	if r, err := setup.Recall(s.dirs[copied]); r["backups"] != "" || r["spare-earlier-backups"] == "" {
 		t.Errorf("the copy remembers %v, %v: it would delete the original's backups", r, err)
 	}
 	s.startAndWait(copied)

@@ -1,16 +1,14 @@
 package main
 
 import (
-	"context"
 	"crypto/rand"
 	"net"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet"
 )
 
@@ -37,7 +35,7 @@ func TestSystemdReadiness(t *testing.T) {
 		s.launch(0, cmd)
 	}
 	serve(t.TempDir())
-	if code := s.wait(0); code != exitConfig {
+	if code := s.wait(0); code != cli.ExitConfig {
 		t.Fatalf("an empty directory: exit code %d", code)
 	}
 	serve(s.dirs[0])
@@ -49,19 +47,7 @@ func TestSystemdReadiness(t *testing.T) {
 	expect("STATUS=n1 listens on " + s.addresses[0])
 	s.signal(0, syscall.SIGTERM)
 	expect("STOPPING=1")
-	if code, log := s.wait(0), s.running[0].Log.String(); code != exitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
+	if code, log := s.wait(0), s.running[0].Log.String(); code != cli.ExitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
 		t.Errorf("exit code %d, log:\n%s", code, log)
 	}
-}
-
-// The status of a new member follows its snapshot.
-func TestSystemdStatusWhileJoining(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		states := []realnet.JoinProgress{{Joining: true}, {Joining: true, Received: 2, Size: 8}, {Joining: true, Received: 8, Size: 8}, {}}
-		var got []string
-		showJoin(t.Context(), nil, func(context.Context) realnet.JoinProgress { return states[len(got)] }, func(s string) { got = append(got, s) })
-		if want := []string{"waiting for a snapshot", "fetching the data: 25%", "storing the data"}; !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/tier"
@@ -21,7 +22,7 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	prints := func(want string, args ...string) string {
 		t.Helper()
 		code, out, stderr := outcome(t, append(args, "--data", dir)...)
-		if code != exitOK || !strings.Contains(out, want) {
+		if code != cli.ExitOK || !strings.Contains(out, want) {
 			t.Fatalf("%v: %d %s%s", args, code, out, stderr)
 		}
 		return out
@@ -32,18 +33,18 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	prints("", "upgrade")
 
 	prints("members 1     owners: none", "room", "list")
-	says(t, exitNo, "no room \"#ops\"\nhint: parleyd room list --data ", "room", "owner", "ops", "bob", "--data", dir)
+	says(t, cli.ExitNo, "no room \"#ops\"\nhint: parleyd room list --data ", "room", "owner", "ops", "bob", "--data", dir)
 	prints("bob is an owner of #general", "room", "owner", "general", "bob")
-	says(t, exitNo, "has an owner", "room", "archive", "#general", "--yes", "--data", dir)
+	says(t, cli.ExitNo, "has an owner", "room", "archive", "#general", "--yes", "--data", dir)
 
 	id, _, _ := strings.Cut(prints(`"test"`, "user", "devices", "BOB"), " ")
-	says(t, exitNo, "no account has that name", "user", "devices", "eve", "--data", dir)
+	says(t, cli.ExitNo, "no account has that name", "user", "devices", "eve", "--data", dir)
 	prints("devices logged out: 1", "user", "logout", "bob", id)
 	if r, err := bob.Query(patient(t), replica.Whoami{}); err != nil || r.Why != "an operator" {
 		t.Errorf("the device is told %s %q, %v", r.Code, r.Why, err)
 	}
 
-	says(t, exitUsage, "7d at most", "user", "reset", "bob", "--expires", "8d", "--data", dir)
+	says(t, cli.ExitUsage, "7d at most", "user", "reset", "bob", "--expires", "8d", "--data", dir)
 	link, err := trust.ResolveResetLink(t.Context(), prints("/reset#", "user", "reset", "bob"))
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/session"
 	lin "parley/linearizability"
@@ -35,9 +36,9 @@ func TestRecordedOperatorIsJudged(t *testing.T) {
 		must((<-client.Submit(cmd, "password")).Err)
 	}
 	device(1, chat.Signup{Name: "ada"})
-	o.sees("set login-policy multi --record "+files[1], exitOK, "")
+	o.sees("set login-policy multi --record "+files[1], cli.ExitOK, "")
 	device(2, chat.Login{Name: "ada"})
-	o.sees("user delete ada --yes --record "+files[2], exitOK, "")
+	o.sees("user delete ada --yes --record "+files[2], cli.ExitOK, "")
 	device(3, chat.Signup{Name: "ada"})
 	must(recorder.Close())
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -31,19 +32,19 @@ func TestUserRoleSurvivesRestore(t *testing.T) {
 	}
 	prints := func(want string, args ...string) {
 		t.Helper()
-		if code, out, stderr := outcome(t, append(args, "--data", dir)...); code != exitOK || !strings.Contains(out, want) {
+		if code, out, stderr := outcome(t, append(args, "--data", dir)...); code != cli.ExitOK || !strings.Contains(out, want) {
 			t.Fatalf("%v: %d %s%s", args, code, out, stderr)
 		}
 	}
 	first(c.Addresses(), chat.Signup{Name: "ada"}, c.Birth.FirstInvite(), chat.OK)
 	first(c.Addresses(), chat.Signup{Name: "bob"}, c.Birth.FirstInvite(), chat.OK)
-	says(t, exitUsage, "admin|member", "user", "role", "bob", "king", "--data", dir)
-	says(t, exitNo, "no account has that name", "user", "role", "eve", "admin", "--data", dir)
+	says(t, cli.ExitUsage, "admin|member", "user", "role", "bob", "king", "--data", dir)
+	says(t, cli.ExitNo, "no account has that name", "user", "role", "eve", "admin", "--data", dir)
 	for range 2 {
 		prints("bob has the role admin", "user", "role", "bob", "admin")
 	}
 	c.Stop(0)
-	says(t, exitNobody, "start it", "user", "role", "bob", "member", "--data", dir)
+	says(t, cli.ExitNobody, "start it", "user", "role", "bob", "member", "--data", dir)
 	prints("setrole", "log", "inspect")
 	follows(t, dir, "", "--deep")
 	prints("", "backup", "create", file)

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -21,11 +23,11 @@ func TestWebPushForOperators(t *testing.T) {
 	s, _ := alone(t)
 	s.leader()
 	o, host := operator{t: t, dir: s.dirs[0]}, "http://"+realnettest.FreeAddresses(t, 1)[0]
-	o.sees("set push maybe", exitUsage, "want on or off")
-	o.sees("set push-delay 0s", exitUsage, "want 1s to 1h")
-	o.sees("set push-hosts http://push.test", exitUsage, "want HOST, HOST:PORT")
-	realnettest.Until(t, "the newest level", func() bool { return look(t.Context(), s.addresses).Level == uint32(chat.NewestLevel) })
-	o.sees("set push-hosts HTTPS://Push.test/,"+host, exitOK, "push-hosts is push.test,"+host)
+	o.sees("set push maybe", cli.ExitUsage, "want on or off")
+	o.sees("set push-delay 0s", cli.ExitUsage, "want 1s to 1h")
+	o.sees("set push-hosts http://push.test", cli.ExitUsage, "want HOST, HOST:PORT")
+	realnettest.Until(t, "the newest level", func() bool { return status.Ask(t.Context(), s.addresses).Level == uint32(chat.NewestLevel) })
+	o.sees("set push-hosts HTTPS://Push.test/,"+host, cli.ExitOK, "push-hosts is push.test,"+host)
 
 	ada := realnettest.NewPerson("", "", s.addresses)
 	defer ada.Close()
@@ -42,7 +44,7 @@ func TestWebPushForOperators(t *testing.T) {
 		Endpoint: host + "/SECRET", PublicKey: string(browser.PublicKey().Bytes()), Auth: "SECRET0123456789",
 		ServerKey: do(chat.AskPushKey{}).Label, Page: "https://chat.test",
 	})
-	o.sees("status", exitOK, host+": 1 subscription; 0 accepted")
+	o.sees("status", cli.ExitOK, host+": 1 subscription; 0 accepted")
 	shown := s.on(0, "status", "--json") + s.on(0, "set")
 	s.signal(0, syscall.SIGTERM)
 	s.wait(0)
@@ -53,16 +55,16 @@ func TestWebPushForOperators(t *testing.T) {
 	file, next := filepath.Join(t.TempDir(), "backup"), s.machine()
 	s.on(0, "backup", "create", file)
 	o.dir = s.dirs[next]
-	o.sees("backup restore "+file+" --name n2 --peers n2="+s.addresses[next], exitOK, "the new cluster sends no notifications until you confirm")
+	o.sees("backup restore "+file+" --name n2 --peers n2="+s.addresses[next], cli.ExitOK, "the new cluster sends no notifications until you confirm")
 	s.start(next)
 	s.on(next, "set", "push-delay", "1m") // waits for a leader
-	o.sees("confirm-restore", exitUsage, "sends notifications to the devices")
-	o.sees("confirm-restore --yes", exitOK, "confirmed")
-	o.sees("confirm-restore", exitOK, "nothing waits")
+	o.sees("confirm-restore", cli.ExitUsage, "sends notifications to the devices")
+	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
+	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
 
 	if said := s.on(next, "set", "push-hosts", ""); said != "push-hosts is none\n" {
 		t.Errorf("an empty list: %q", said)
 	}
-	o.sees("set push off", exitOK, "push is off")
-	o.sees("status --json", exitOK, `"off":true,"unconfirmed":false,"subscriptions":0`)
+	o.sees("set push off", cli.ExitOK, "push is off")
+	o.sees("status --json", cli.ExitOK, `"off":true,"unconfirmed":false,"subscriptions":0`)
 }

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
@@ -64,7 +65,7 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 // page is the address at which a server takes webhooks.
 func (c *hookedCluster) page(i int) (url string) {
 	realnettest.Until(c.t, "a page", func() bool {
-		url = anyPage(c.t.Context(), realnet.ClusterKeys{}, c.addresses[i:i+1], "http://127.0.0.1:", realnettest.Patience)
+		url = status.AnyPage(c.t.Context(), realnet.ClusterKeys{}, c.addresses[i:i+1], "http://127.0.0.1:", realnettest.Patience)
 		return url != ""
 	})
 	return url

@@ -1,0 +1,127 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/trust"
+)
+
+type botFlags struct {
+	io   cli.Stdio
+	data string
+	json bool
+}
+
+// BotCommand returns parleyd bot.
+func BotCommand(io cli.Stdio) *cobra.Command {
+	f := &botFlags{io: io}
+	bot := &cobra.Command{
+		Use: "bot", Short: "Make accounts for programs, and revoke their tokens", Args: cli.NoArgs,
+		Long: "bot manages the accounts of programs, through any server that runs. A bot logs in with its token, in the place of a\n" +
+			"password. A token is a secret, and is shown only when it is made. Administrators do the same with parley bot.\n" +
+			"To suspend or delete a bot, see parleyd user.\n\n" +
+			"Bots wait for feature level 7: see parleyd upgrade.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	bot.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	bot.PersistentFlags().BoolVar(&f.json, "json", false, "print one JSON object")
+	add := func(use, short string, run func(ctx context.Context, name string) error) {
+		bot.AddCommand(&cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != strings.Count(use, " ") || f.data == "" {
+				return cli.Usage("it is parleyd bot %s", cmd.Use)
+			}
+			return run(cmd.Context(), strings.ToValidUTF8(strings.Join(args, ""), "?"))
+		}})
+	}
+	add("create NAME", "Make a bot, and print its token", f.create)
+	add("list", "Show the bots", f.list)
+	add("token NAME", "Print a new token for a bot; the old one ends", f.token)
+	add("revoke NAME", "End a bot's token, and log it out everywhere", f.revoke)
+	return bot
+}
+
+func (f *botFlags) create(ctx context.Context, name string) error {
+	token, hash := trust.NewToken()
+	return f.change(ctx, chat.CreateBot{Name: name, Hash: hash}, name, token)
+}
+
+func (f *botFlags) token(ctx context.Context, name string) error {
+	token, hash := trust.NewToken()
+	return f.change(ctx, chat.SetBotToken{Name: name, Hash: hash}, name, token)
+}
+
+func (f *botFlags) revoke(ctx context.Context, name string) error {
+	return f.change(ctx, chat.SetBotToken{Name: name}, name, "")
+}
+
+// change has a command decided, and prints the token that the bot has then; empty: none.
+func (f *botFlags) change(ctx context.Context, cmd chat.Command, name, token string) error {
+	did, err := cli.OperateFor(ctx, f.data, cmd)
+	switch {
+	case err != nil:
+		return explainBotRefusal(err, did.Code, name)
+	case f.json:
+		return json.NewEncoder(f.io.Out).Encode(struct {
+			V     int      `json:"v"`
+			Name  string   `json:"name"`
+			UID   chat.UID `json:"uid"`
+			Token string   `json:"token,omitempty"`
+		}{1, name, did.UID, token})
+	case token == "":
+		_, err = fmt.Fprintln(f.io.Out, name, "has no token, and is logged out everywhere")
+		return err
+	}
+	fmt.Fprintln(f.io.Err, "parleyd:", overview.TokenNote(name))
+	_, err = fmt.Fprintln(f.io.Out, token)
+	return err
+}
+
+func explainBotRefusal(err error, code chat.Code, name string) error {
+	switch code {
+	case chat.BadName:
+		return cli.Usage("%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley or system", name)
+	case chat.NameTaken:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name), "choose another one; if it is this bot's, parleyd bot token "+name+" makes a new token")
+	case chat.NoSuchUser:
+		return cli.Fail(cli.ExitNo, errors.New("no bot has that name"), "parleyd bot list shows the bots")
+	case chat.NotBot:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is a person, and has no token", name), "parleyd bot list shows the bots")
+	}
+	return err
+}
+
+func (f *botFlags) list(ctx context.Context, _ string) error {
+	bots := []chat.Account{}
+	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+		if err != nil {
+			return cli.ExplainCallError(f.data, err)
+		}
+		if a.Bot {
+			bots = append(bots, a)
+		}
+	}
+	if f.json {
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "bots": bots})
+	}
+	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tTOKEN\tDEVICES\tQUEUED")
+	for _, a := range bots {
+		token := "no"
+		if a.HasToken {
+			token = "yes"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\n", a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued)
+	}
+	return t.Flush()
+}

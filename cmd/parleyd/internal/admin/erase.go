@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// Each command that erases first asks the cluster what would go, and says so. The answer also has the id of the room or the account,
+// so the command spares one that takes the name while a person reads the question.
+
+const confirmUsage = "the `NAME` again, instead of a question"
+
+func (f *roomFlags) newDelete(io cli.Stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "delete ROOM --data DIR",
+		Short: "Delete a room, and erase its messages and files",
+		Long: "delete ends all memberships of a room, erases its messages and files, and frees its name. That cannot be undone.\n" +
+			"It says how much will go, and asks for the name again. A script gives the name with --confirm.\n\n" +
+			"ROOM is ops or '#ops'. An archived room also needs its id, as parleyd room list shows it: ops:12.\n" +
+			"It works on any server that runs, and needs feature level 7.",
+		Example: "  parleyd room delete ops --data DIR\n  parleyd room delete ops:12 --confirm ops --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 || args[0] == "" || f.data == "" {
+				return cli.Usage("it is parleyd room %s", cmd.Use)
+			}
+			return f.delete(cmd.Context(), io, args[0])
+		},
+	}
+	cmd.Flags().StringVar(&f.confirmed, "confirm", "", confirmUsage)
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	return cmd
+}
+
+func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error {
+	p, err := previewRoom(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: name})
+	if cli.RefusalOf(err) == chat.NotAllowed {
+		return cli.Fail(cli.ExitNo, errors.New(chat.General+" cannot be deleted, because new accounts join it"),
+			"to erase its old messages: parleyd retention general DAYS")
+	} else if err != nil {
+		return err
+	}
+	isName := func(typed string) bool {
+		return strings.EqualFold(roomArgument(typed), p.Name) || strings.EqualFold(roomArgument(typed), fmt.Sprintf("%s:%d", p.Name, p.Room))
+	}
+	if err := confirmName(ctx, io, overview.RoomWarning(p), strings.TrimPrefix(p.Name, "#"), f.confirmed, isName); err != nil {
+		return err
+	}
+	did, err := erase(ctx, f.data, f.record, chat.DeleteRoom{Room: p.Room, Name: p.Name})
+	if did.Code == chat.NotConfirmed {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed meanwhile: nothing was changed", p.Name), listRoomsRemedy)
+	} else if err != nil {
+		return err
+	}
+	p.Messages = max(p.Messages, did.Discarded) // people may have written since; a repeated command counts none
+	tellPurge(io, f.data)
+	if f.json {
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room, "erased": overview.PreviewOf(p)})
+	}
+	_, err = fmt.Fprintf(io.Out, "%s is deleted, with %s\n", p.Name, overview.Erased(p))
+	return err
+}
+
+// erase is user delete --erase.
+func (f *userFlags) erase(ctx context.Context, name string) error {
+	p, err := preview(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
+	if cli.RefusalOf(err) == chat.NoSuchUser {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already", cli.Either(f.deleted, "deleted ", ""), name),
+			"parleyd user list shows the accounts that are not deleted"+cli.Either(f.deleted, "", "; --deleted means an earlier account of that name"))
+	} else if err != nil {
+		return err
+	}
+	if !p.Deleted {
+		if account, _ := f.find(ctx, p.Name); account.Recreated != 0 { // it is only a note
+			f.tellNamesake(p.Name, account.Recreated)
+		}
+	}
+	confirmation := p.Name
+	if f.deleted { // a script that runs twice would meet an earlier bearer of the name
+		confirmation = fmt.Sprintf("%s:%d", p.Name, p.UID)
+	}
+	isName := func(typed string) bool { return strings.EqualFold(typed, confirmation) }
+	if err := confirmName(ctx, f.io, overview.AccountWarning(p), confirmation, f.confirmed, isName); err != nil {
+		return err
+	}
+	if _, err := erase(ctx, f.data, f.record, chat.EraseUser{Name: p.Name, UID: p.UID}); err != nil {
+		return err
+	}
+	tellPurge(f.io, f.data)
+	return f.report(nil, p.Name, "is deleted, and what it wrote is erased")
+}
+
+// confirmName says what will be erased, and fails unless it gets the name again: from a person, or as given with --confirm.
+func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string, isName func(string) bool) error {
+	fmt.Fprintln(io.Err, warning)
+	remedy := "--confirm " + shell.Word(name) + " does it without a question"
+	switch _, typed := cli.TerminalOf(io); {
+	case given != "" && isName(given):
+		return nil
+	case given != "":
+		return cli.Fail(cli.ExitUsage, fmt.Errorf("--confirm %.40q is not the name: nothing was changed", given), remedy)
+	case !typed:
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs the name again, and there is no terminal to ask at"), remedy)
+	}
+	answer, err := cli.PromptLine(ctx, io, "Type "+name+" to go on: ", false)
+	if err == nil && !isName(strings.TrimSpace(answer)) {
+		err = errors.New("that is not the name: nothing was changed")
+	}
+	return err
+}
+
+func preview(ctx context.Context, data string, q replica.PreviewErasure) (p chat.Preview, err error) {
+	err = cli.AskServer(ctx, data, func(ctx context.Context) error {
+		answer, err := realnet.PreviewErasure(ctx, data, q)
+		if err == nil {
+			p = *answer
+		}
+		return err
+	})
+	return p, err
+}
+
+const listRoomsRemedy = "parleyd room list shows all rooms"
+
+// previewRoom is preview for a room as a person has named it. The cluster goes by an id alone, so a mistyped one is caught here.
+func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (chat.Preview, error) {
+	q.Name = roomArgument(q.Name)
+	p, err := preview(ctx, data, q)
+	named := chat.ParseWhere(q.Name)
+	if wrongID := err == nil && named.ID != 0 && !strings.EqualFold(named.Name, p.Name); !wrongID && cli.RefusalOf(err) != chat.NoSuchRoom {
+		return p, err
+	}
+	rooms, _ := realnet.ReadRooms(ctx, data) // only for the remedy
+	if r, ok := overview.FindRoom(rooms, q.Name); ok && r.Archived {
+		return p, cli.Fail(cli.ExitNo, fmt.Errorf("%s, so its name alone does not tell which room is meant", whyInactive(r)),
+			"name it with its id, such as "+shell.Word(overview.RoomName(r))+". "+listRoomsRemedy)
+	}
+	return p, cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q", q.Name), listRoomsRemedy)
+}
+
+// roomArgument gives a room's name as the cluster spells it. People may leave out the #, at which a shell begins a comment.
+func roomArgument(typed string) string {
+	return wire.NormalRoomName("#" + strings.TrimPrefix(strings.ToValidUTF8(typed, "?"), "#"))
+}
+
+// erase gives a command that was confirmed.
+func erase(ctx context.Context, data, record string, cmd chat.Command) (chat.Result, error) {
+	if err := recordCall(ctx, record, data, transcribe.Command(cmd)); err != nil {
+		return chat.Result{}, err
+	}
+	did, err := cli.OperateFor(ctx, data, cmd)
+	if did.Code == chat.NoSuchRoom {
+		return did, errors.New("the room was deleted meanwhile")
+	}
+	return did, err
+}
+
+func tellPurge(io cli.Stdio, data string) {
+	fmt.Fprintf(io.Err, "the servers remove the bytes within ten minutes; backups keep them until they are pruned. To see how far that is: %s\n",
+		cli.DirOf(data).Command("parleyd status"))
+}

@@ -1,0 +1,177 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/invites"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+)
+
+type inviteFlags struct {
+	data, record         string
+	uses                 int
+	life                 realnet.Lifetime
+	admin, guest, noCode bool
+}
+
+// InviteCommand returns parleyd invite.
+func InviteCommand(io cli.Stdio) *cobra.Command {
+	f := inviteFlags{life: realnet.Lifetime(7 * 24 * time.Hour)}
+	cmd := &cobra.Command{
+		Use:   "invite --data DIR",
+		Short: "Print a string with which a person can join",
+		Long: "invite prints an invite for parley join: the servers' addresses and keys, and a secret code that lets\n" +
+			"somebody sign up. The server in DIR must run. Administrators do the same with parley invite.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), io) },
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&f.data, "data", "", "`DIR` is the directory of any server of the cluster")
+	fl.IntVar(&f.uses, "uses", 1, "`N` people can sign up with it")
+	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
+	fl.BoolVar(&f.admin, "admin", false, "whoever uses it becomes an administrator")
+	fl.BoolVar(&f.guest, "guest", false, "whoever uses it becomes a guest, who sees only the rooms that members add them to")
+	fl.BoolVar(&f.noCode, "no-code", false, "only addresses and keys: for people who have an account")
+	fl.StringVar(&f.record, "record", "", recordUsage)
+	cmd.AddCommand(newInviteServer(io), newInviteList(io), newInviteRevoke(io))
+	return cmd
+}
+
+func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
+	if f.data == "" {
+		return cli.Usage("invite needs --data DIR")
+	}
+	if f.uses < 1 || f.uses > chat.MaxInviteUses {
+		return cli.Usage("--uses is %d, want 1 to %d", f.uses, chat.MaxInviteUses)
+	}
+	if f.guest && (f.admin || f.noCode) {
+		return cli.Usage("--guest goes with neither --admin nor --no-code")
+	}
+	keys, err := realnet.ReadKeys(f.data)
+	if err != nil {
+		return cli.ExplainDataError(f.data, err)
+	}
+	in := keys.Invitation(nil)
+	if len(in.Keys) == 0 {
+		return cli.Misconfigured(errors.New("this server has no key yet"), "start it with this version: "+cli.DirOf(f.data).StartCommand())
+	}
+	if !keys.Required {
+		fmt.Fprintln(io.Err, "parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
+	}
+	if !f.noCode {
+		code, create := realnet.NewInvite(f.uses, time.Duration(f.life), f.admin)
+		create.Guest = f.guest
+		if err := recordCall(ctx, f.record, f.data, transcribe.Command(create)); err != nil {
+			return err
+		}
+		if err := cli.Operate(ctx, f.data, create); err != nil {
+			return err
+		}
+		in.Code = code
+	}
+	_, err = fmt.Fprintln(io.Out, inviteText(ctx, keys, in))
+	return err
+}
+
+func newInviteList(io cli.Stdio) *cobra.Command {
+	var data string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use: "list --data DIR", Short: "Show the invites with which people can still sign up", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			open, err := readInvites(cmd.Context(), data)
+			if err != nil {
+				return err
+			}
+			if len(open) == 0 && !asJSON {
+				fmt.Fprintln(io.Err, "parleyd: no open invites")
+			}
+			return printInvites(io, open, asJSON, "invites", "")
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
+	return cmd
+}
+
+func newInviteRevoke(io cli.Stdio) *cobra.Command {
+	var data string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use: "revoke ID --data DIR", Short: "End an invite",
+		Long: "revoke ends an invite, whoever made it. ID is what parleyd invite list shows, or the invite itself. Accounts that were\n" +
+			"made with it stay. It needs feature level 7, and does not put that in force: parleyd upgrade does.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return cli.Usage("it is parleyd invite %s", cmd.Use)
+			}
+			revoked, err := revokeInvite(cmd.Context(), data, args[0])
+			if err != nil {
+				return err
+			}
+			return printInvites(io, revoked, asJSON, "revoked", "revoked: ")
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
+	return cmd
+}
+
+func readInvites(ctx context.Context, data string) (open []chat.OpenInvite, err error) {
+	if data == "" {
+		return nil, cli.Usage("invite needs --data DIR")
+	}
+	err = cli.AskServer(ctx, data, func(ctx context.Context) error {
+		open, err = realnet.ReadInvites(ctx, data)
+		return err
+	})
+	return open, err
+}
+
+func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, error) {
+	open, err := readInvites(ctx, data)
+	if err != nil {
+		return nil, err
+	}
+	meant, err := invites.Find(open, name)
+	if err != nil {
+		return nil, cli.Fail(cli.ExitNo, err, "parleyd invite list shows the open ones")
+	}
+	for _, v := range meant {
+		if err := cli.Operate(ctx, data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
+			return nil, err
+		}
+	}
+	return meant, nil
+}
+
+// printInvites prints a line for each invite behind a prefix, or one JSON object that has them under a key.
+func printInvites(io cli.Stdio, open []chat.OpenInvite, asJSON bool, key, prefix string) error {
+	list, lines := []invites.Listed{}, ""
+	for _, v := range open {
+		list = append(list, invites.Describe(v))
+		lines += fmt.Sprintf("%s%v\n", prefix, invites.Describe(v))
+	}
+	if asJSON {
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, key: list})
+	}
+	_, err := fmt.Fprint(io.Out, lines)
+	return err
+}
+
+// inviteText is an invitation in the form to pass on: a link, if a server with a known key has a page for other machines.
+func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
+	if in.Code == nil {
+		return in.String()
+	}
+	return in.Text(status.AnyPage(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second))
+}

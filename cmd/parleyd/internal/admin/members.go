@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/web"
+)
+
+// MembersCommand returns parleyd members.
+func MembersCommand(io cli.Stdio) *cobra.Command {
+	var data string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "members",
+		Short: "Show the servers of the cluster, or remove some",
+		Long:  "members shows who is there, who votes, who is behind, and who was never heard.\nparleyd invite server adds or replaces one.",
+		Args:  cli.NoArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return status.ShowMembers(cmd.Context(), io, data, asJSON) },
+	}
+	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
+	cmd.AddCommand(&cobra.Command{
+		Use:   "remove NAME...",
+		Short: "Remove servers for good",
+		Long: "remove takes servers out of the cluster, dead or running. They end, and their directories never serve again.\n" +
+			"It is refused unless a majority of those that stay answers. It waits until such a majority has all files.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			advice := dnsAdvice(data, args)
+			left, err := removeMembers(cmd.Context(), io, data, args)
+			if err == nil {
+				fmt.Fprintf(io.Out, "removed %s: %s from now on\n", strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
+				status.AdviseOdd(io.Out, len(left.Voters))
+				fmt.Fprint(io.Out, advice)
+			}
+			return err
+		},
+	})
+	return cmd
+}
+
+// LeadCommand returns parleyd lead.
+func LeadCommand(io cli.Stdio) *cobra.Command {
+	var data string
+	cmd := &cobra.Command{
+		Use:   "lead NAME",
+		Short: "Hand leadership over to a server",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return cli.Usage("lead takes one server, such as n2")
+			}
+			_, err := changeMembers(cmd.Context(), data, replica.Lead, args)
+			if err == nil {
+				fmt.Fprintln(io.Out, args[0], "leads")
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	return cmd
+}
+
+// filesWithin is how long a removal waits for files while nothing changes.
+const filesWithin = 30 * time.Second
+
+// waitsForFiles matches the leader's reasons for a change that is only early.
+var waitsForFiles = regexp.MustCompile(`must have all files first|folder of files`)
+
+// removeMembers repeats a removal that waits for files, as long as the servers get some.
+func removeMembers(ctx context.Context, io cli.Stdio, data string, names []string) (*raft.Members, error) {
+	var why string
+	for changed := time.Now(); ; {
+		left, err := changeMembers(ctx, data, replica.Remove, names) // a refusal takes two seconds
+		refused, is := errors.AsType[*realnet.ChangeRefused](err)
+		switch {
+		case !is || !waitsForFiles.MatchString(refused.Why):
+			return left, err
+		case refused.Why != why:
+			why, changed = refused.Why, time.Now()
+			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
+		case time.Since(changed) > filesWithin:
+			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)), status.ChangeWaitsRemedy+". Then give this command again")
+		}
+	}
+}
+
+func changeMembers(ctx context.Context, data string, kind replica.ChangeKind, names []string) (members *raft.Members, err error) {
+	change := replica.Change{Kind: kind}
+	for _, name := range names {
+		id, err := realnet.ParseNode(name)
+		if err != nil {
+			return nil, cli.Usage("%v", err)
+		}
+		change.IDs = append(change.IDs, id)
+	}
+	if len(names) == 0 {
+		return nil, cli.Usage("name a server, such as n2: parleyd members shows them")
+	}
+	err = askToChange(ctx, data, func(ctx context.Context) (err error) {
+		members, err = realnet.ChangeMembers(ctx, data, change)
+		return err
+	})
+	return members, err
+}
+
+// askToChange is cli.AskServer for a change of members, which people try when servers are gone.
+func askToChange(ctx context.Context, data string, call func(context.Context) error) error {
+	if data == "" {
+		return cli.ErrNoData
+	}
+	var refused *realnet.ChangeRefused
+	switch err := cli.AskServer(ctx, data, call); {
+	case errors.As(err, &refused):
+		return refused
+	case errors.Is(err, realnet.ErrUndecided):
+		return cli.Fail(cli.ExitNobody, err, "parleyd members shows who is missing. "+cli.MajorityRemedy)
+	default:
+		return err
+	}
+}
+
+// dnsAdvice has a line for each of the servers that DNS records lead browsers to.
+func dnsAdvice(data string, servers []string) (lines string) {
+	for _, server := range servers {
+		if advice := web.DNSAdvice(data, server); advice != "" {
+			lines += advice + "\n"
+		}
+	}
+	return lines
+}
+
+func newInviteServer(io cli.Stdio) *cobra.Command {
+	var data, insteadOf, tokenFile string
+	cmd := &cobra.Command{
+		Use:   "server [--instead-of n3]",
+		Short: "Print a token with which one new server can join",
+		Long: "invite server prints a token for parleyd join. It is a secret, and good for one server and one hour.\n\n" +
+			"With --instead-of, that member is removed as soon as the new one has all data. It may be dead or running.\n" +
+			"If it runs a version that cannot change members, it is shut out at once: upgrade it first.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			var old raft.ID
+			if cmd.Flags().Changed("instead-of") {
+				if old, err = realnet.ParseNode(insteadOf); err != nil {
+					return cli.Usage("--instead-of: %v", err)
+				}
+			}
+			return askToChange(cmd.Context(), data, func(ctx context.Context) error {
+				token, err := realnet.InviteServer(ctx, data, old)
+				if err == nil && tokenFile != "" {
+					return setup.WriteToken(io, tokenFile, token)
+				} else if err == nil {
+					setup.TellToken(io, cli.DirOf(data), "the new machine", token)
+				}
+				if err == nil && setup.OnlyLoopback(token) {
+					fmt.Fprintln(io.Err, "only this machine can reach the addresses in it: "+setup.LoopbackRemedy)
+				}
+				return err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
+	cmd.Flags().StringVar(&tokenFile, "token-file", "", "write the token to `FILE`, instead of printing it")
+	return cmd
+}

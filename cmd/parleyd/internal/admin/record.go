@@ -1,0 +1,54 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	lin "parley/linearizability"
+	"parley/realnet"
+)
+
+const recordUsage = "write the change to a new `FILE`, for parley check --join"
+
+// recordOperator is recordCall for a command that has only a name.
+func recordOperator(ctx context.Context, path, data, kind, name string) error {
+	return recordCall(ctx, path, data, lin.Event{Op: lin.OpAdmin, Kind: kind, Name: name})
+}
+
+// recordCall writes a history with one command of an operator, before that is given. The outcome stays open, as the
+// command may take effect after this process has ended: the judge finds its place.
+func recordCall(ctx context.Context, path, data string, call lin.Event) error {
+	if path == "" {
+		return nil
+	}
+	settings, err := cli.ReadSettings(ctx, data)
+	if err != nil {
+		return err
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return cli.Misconfigured(fmt.Errorf("--record: %w", err), "each command records into a file of its own")
+	}
+	multi := slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "login-policy" && s.Value == "multi" })
+	now := uint64(time.Now().UnixMicro())
+	enc := lin.NewEncoder(f, lin.Meta{Clock: lin.ClockMono, Positions: lin.PositionsEvery, Began: now,
+		Rules:   lin.Rules{Login: cli.Either(multi, lin.LoginMulti, lin.LoginExclusive), Expiry: lin.ExpiryAny},
+		Cluster: fmt.Sprintf("%x-%d", home.Cluster, home.Epoch)})
+	call.E, call.ID, call.P, call.T, call.Dev, call.Dseq = lin.Inv, 1, 1, 1, lin.Operator, now
+	err = cmp.Or(
+		enc.Encode(call),
+		enc.Encode(lin.Event{E: lin.Info, ID: 1, T: 2, Why: "operator"}),
+		enc.End(3))
+	return errors.Join(err, f.Close())
+}

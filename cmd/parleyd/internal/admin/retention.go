@@ -1,0 +1,169 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+type retentionFlags struct {
+	data, record string
+	yes, json    bool
+}
+
+// RetentionCommand returns parleyd retention.
+func RetentionCommand(io cli.Stdio) *cobra.Command {
+	var f retentionFlags
+	cmd := &cobra.Command{
+		Use:   "retention [ROOM] [DAYS|off|cluster] --data DIR",
+		Short: "Show or set after how many days messages and files are erased",
+		Long: "retention shows for how long the cluster and its rooms keep messages and files. With DAYS, 1 to 36500, it has older\n" +
+			"ones erased from now on; off keeps everything. The cluster's retention covers direct conversations, groups, and\n" +
+			"rooms without one of their own. The word cluster lets a room follow it again.\n\n" +
+			"Before it sets or lowers a retention it says how much will go, and asks. A script adds --yes.\n\n" +
+			"ROOM is ops or '#ops'. It works on any server that runs, can be repeated, and needs feature level 7.",
+		Example: "  parleyd retention 365 --data DIR\n  parleyd retention random 30 --data DIR\n  parleyd retention decisions off --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 2 || slices.Contains(args, "") || f.data == "":
+				return cli.Usage("it is parleyd %s", cmd.Use)
+			case len(args) == 2:
+				return f.change(cmd.Context(), io, args[0], args[1])
+			case len(args) == 1 && meansRetention(args[0]):
+				return f.change(cmd.Context(), io, "", args[0])
+			case f.yes: // a script has lost its value, and would take the exit code for success
+				return cli.Usage("--yes needs a retention to set: it is parleyd %s", cmd.Use)
+			case len(args) == 1:
+				return f.showRoom(cmd.Context(), io, args[0])
+			}
+			return f.show(cmd.Context(), io)
+		},
+	}
+	cmd.Flags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	return cmd
+}
+
+// meansRetention tells a single argument from a room. A room with such a name needs its #.
+func meansRetention(arg string) bool {
+	return strings.ContainsAny(arg[:1], "0123456789+-") || strings.EqualFold(arg, setup.Off) || strings.EqualFold(arg, "cluster")
+}
+
+// clusterRetention asks for the preview of no retention, which reads no messages.
+func (f *retentionFlags) clusterRetention(ctx context.Context) (seconds int64, err error) {
+	p, err := preview(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewRetention})
+	return p.Seconds, err
+}
+
+func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
+	seconds, err := f.clusterRetention(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := realnet.ReadRooms(ctx, f.data)
+	if err != nil {
+		return cli.ExplainCallError(f.data, err)
+	}
+	rooms, lines := []map[string]any{}, []string{overview.RetentionIs("", seconds)}
+	for _, r := range all {
+		if r.RetentionSec != 0 {
+			rooms = append(rooms, map[string]any{"room": r.Name, "id": r.ID, "retention_sec": r.RetentionSec})
+			lines = append(lines, overview.RetentionIs(overview.RoomName(r), r.RetentionSec))
+		}
+	}
+	if f.json {
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "retention_sec": seconds, "rooms": rooms})
+	}
+	_, err = fmt.Fprintln(io.Out, strings.Join(lines, "\n"))
+	return err
+}
+
+func (f *retentionFlags) showRoom(ctx context.Context, io cli.Stdio, room string) error {
+	p, clusterSec, err := f.preview(ctx, room, chat.KeepForever)
+	if err != nil {
+		return err
+	}
+	return f.print(io, p, p.Seconds, clusterSec)
+}
+
+// preview says what a retention would erase in a room, or with "" in the cluster.
+func (f *retentionFlags) preview(ctx context.Context, room string, seconds int64) (p chat.Preview, clusterSec int64, err error) {
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds}
+	if room == "" {
+		p, err = preview(ctx, f.data, q)
+		return p, p.Seconds, err
+	}
+	if p, err = previewRoom(ctx, f.data, q); err == nil {
+		clusterSec, err = f.clusterRetention(ctx)
+	}
+	return p, clusterSec, err
+}
+
+func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value string) error {
+	seconds, err := overview.ParseRetention(value, room != "")
+	if err != nil {
+		return cli.Fail(cli.ExitUsage, err, "nothing was changed. parleyd retention --help has examples")
+	}
+	p, clusterSec, err := f.preview(ctx, room, seconds)
+	if err != nil {
+		return err
+	}
+	if err := f.confirm(ctx, io, overview.RetentionWarning(p, seconds, clusterSec)); err != nil {
+		return err
+	}
+	if _, err := erase(ctx, f.data, f.record, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds}); err != nil {
+		return err
+	}
+	if p.Messages > 0 {
+		tellPurge(io, f.data)
+	}
+	return f.print(io, p, seconds, clusterSec)
+}
+
+// confirm asks unless there is nothing to warn of.
+func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning string) error {
+	if warning == "" {
+		return nil
+	}
+	if fmt.Fprintln(io.Err, warning); f.yes {
+		return nil
+	}
+	if _, typed := cli.TerminalOf(io); !typed {
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation, and there is no terminal to ask at"), "add --yes to do it")
+	}
+	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
+	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {
+		err = errors.New("nothing was changed")
+	}
+	return err
+}
+
+// print gives the retention that the room or the cluster of a preview has now.
+func (f *retentionFlags) print(io cli.Stdio, p chat.Preview, seconds, clusterSec int64) error {
+	shown, text := map[string]any{"v": 1, "retention_sec": seconds, "erased": overview.PreviewOf(p)}, overview.RetentionIs(p.Name, seconds)
+	if p.Room != 0 {
+		shown["room"], shown["id"], shown["cluster_retention_sec"] = p.Name, p.Room, clusterSec
+		if seconds == 0 {
+			text += ", which is " + overview.Retention(clusterSec)
+		}
+	}
+	if f.json {
+		return json.NewEncoder(io.Out).Encode(shown)
+	}
+	_, err := fmt.Fprintln(io.Out, text)
+	return err
+}

@@ -1,0 +1,121 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+)
+
+func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list --data DIR", Short: "Show all rooms with their owners, private and archived ones too", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			rooms, err := f.read(cmd.Context())
+			if err != nil {
+				return err
+			}
+			var lines strings.Builder
+			for i, line := range overview.RoomLines(rooms) {
+				rooms[i].Owners = append([]string{}, rooms[i].Owners...) // JSON has no null for it
+				fmt.Fprintln(&lines, line)
+			}
+			if f.json {
+				return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "rooms": append([]chat.RoomOverview{}, rooms...)})
+			}
+			_, err = fmt.Fprint(io.Out, lines.String())
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	return cmd
+}
+
+func (f *roomFlags) newArchive(io cli.Stdio) *cobra.Command {
+	cmd := f.newManage(io, "archive ROOM", "Archive a room that has no owner; only an administrator can undo that")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	return cmd
+}
+
+func (f *roomFlags) newOwner(io cli.Stdio) *cobra.Command {
+	return f.newManage(io, "owner ROOM NAME", "Make a member the owner of a room that has none")
+}
+
+func (f *roomFlags) newManage(io cli.Stdio, use, short string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: use + " --data DIR", Short: short,
+		Long: short + ". ROOM is ops or '#ops'.\nIt works on any server that runs, can be repeated, and needs feature level 7.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
+				return cli.Usage("it is parleyd room %s", cmd.Use)
+			}
+			return f.manage(cmd.Context(), io, roomArgument(args[0]), strings.Join(args[1:], ""))
+		},
+	}
+	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	return cmd
+}
+
+func (f *roomFlags) read(ctx context.Context) ([]chat.RoomOverview, error) {
+	if f.data == "" {
+		return nil, cli.Usage("room needs --data DIR")
+	}
+	rooms, err := realnet.ReadRooms(ctx, f.data)
+	return rooms, cli.ExplainCallError(f.data, err)
+}
+
+func (f *roomFlags) find(ctx context.Context, name string) (chat.RoomOverview, error) {
+	rooms, err := f.read(ctx)
+	if err != nil {
+		return chat.RoomOverview{}, err
+	}
+	if r, ok := overview.FindRoom(rooms, name); ok {
+		return r, nil
+	}
+	return chat.RoomOverview{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q", name), listRoomsRemedy)
+}
+
+// whyInactive describes a room that is not active. The cluster counts a room as archived until its import has finished.
+func whyInactive(r chat.RoomOverview) string {
+	return r.Name + cli.Either(r.Importing, " is still being imported", " is archived")
+}
+
+// manage gives a room an owner, or archives it if owner is empty.
+func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string) error {
+	room, err := f.find(ctx, name)
+	if room.Importing { // archiving it would succeed, and the end of the import would undo that
+		return cli.Fail(cli.ExitNo, errors.New(whyInactive(room)), "give this command again when the import has finished")
+	}
+	if err == nil && owner == "" && len(room.Owners) == 0 && !room.Archived {
+		err = f.confirm(ctx, io)
+	}
+	if err != nil {
+		return err
+	}
+	cmd := chat.ManageRoom{Room: room.ID, Owner: owner}
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+		return err
+	}
+	switch did, err := cli.OperateFor(ctx, f.data, cmd); {
+	case did.Code == chat.NotAllowed:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, and only owners manage it", room.Name), "parleyd room list shows who that is")
+	case did.Code == chat.NotMember:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name), "choose a member, or have a member invite "+owner)
+	case did.Code == chat.NoSuchRoom:
+		return fmt.Errorf("%s is archived", room.Name)
+	case err != nil:
+		return err
+	}
+	_, err = fmt.Fprintln(io.Out, cli.Either(owner == "", room.Name+" is archived", owner+" is an owner of "+room.Name))
+	return err
+}

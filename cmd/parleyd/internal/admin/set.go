@@ -1,0 +1,144 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/core/chat"
+	lin "parley/linearizability"
+)
+
+type setFlags struct {
+	data, record string
+	json         bool
+}
+
+// SetCommand returns parleyd set.
+func SetCommand(io cli.Stdio) *cobra.Command {
+	var f setFlags
+	cmd := &cobra.Command{
+		Use:   "set [NAME [VALUE]] --data DIR",
+		Short: "Show or change the cluster's settings",
+		Long: "set shows all settings, or the value of one. With a VALUE it changes that one in the whole cluster, and waits\n" +
+			"until the change is in force. It works on any server that runs, and can be repeated.\n\n" +
+			"A change puts feature level 5 in force. Older versions cannot take part afterwards.\n" +
+			"The settings from min-password on can be changed once level 7 is in force: see parleyd upgrade.\n\n" +
+			"max-file, file-quota and file-quota-cluster limit the size of a file, of one person's files and of all. A lower limit\n" +
+			"refuses new uploads, and deletes nothing.\n\n" +
+			"take-back always lets authors take their messages back at any age, not only for a day. parleyd retention has old\n" +
+			"messages erased.\n\n" +
+			"push off keeps the servers from contacting any push service. push-hosts is the whole list of those that they may use\n" +
+			"besides the browsers' own, with commas; none empties it. Subscriptions at a host that leaves the list end.",
+		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR\n  parleyd set max-file 1GiB --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 2 || f.data == "":
+				return cli.Usage("it is parleyd %s", cmd.Use)
+			case len(args) == 2:
+				return f.change(cmd.Context(), io, chat.Set{Name: args[0], Value: args[1]})
+			}
+			return f.show(cmd.Context(), io, args)
+		},
+	}
+	for _, s := range chat.New(chat.DefaultSettings()).DescribeSettings() {
+		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
+	}
+	cmd.Flags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	return cmd
+}
+
+func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error {
+	if set.Name == "retention" {
+		return cli.Fail(cli.ExitUsage, errors.New("retention has a command of its own, which first says how much will go"), "parleyd retention DAYS")
+	}
+	if err := set.Check(); err != nil {
+		return f.misuse(err)
+	}
+	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
+		return err
+	}
+	if err := cli.Operate(ctx, f.data, set); err != nil {
+		return err
+	}
+	if f.json {
+		return f.show(ctx, io, []string{set.Name})
+	}
+	fmt.Fprintf(io.Out, "%s is %s\n", set.Name, f.inForce(ctx, set))
+	if set == (chat.Set{Name: "push", Value: setup.Off}) {
+		fmt.Fprintln(io.Err, "only open pages notify now. Subscriptions are kept, and work again once push is on")
+	}
+	switch set.Value {
+	case "exclusive":
+		fmt.Fprintln(io.Err, "people who were logged in on several devices log in again on one")
+	case "invite":
+		fmt.Fprintf(io.Err, "new people need an invite: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
+	}
+	if strings.HasPrefix(set.Name, "backup-") {
+		fmt.Fprintf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n", cli.DirOf(f.data).Command("parleyd backup schedule"))
+	}
+	f.tellIfOff(ctx, io, set)
+	return nil
+}
+
+// inForce is the value that was just set. The cluster rewrites a list of hosts, so it is asked for that.
+func (f *setFlags) inForce(ctx context.Context, set chat.Set) string {
+	if set.Name == "push-hosts" {
+		list, _ := cli.ReadSettings(ctx, f.data)
+		if i := slices.IndexFunc(list, func(s chat.Setting) bool { return s.Name == set.Name }); i >= 0 {
+			return list[i].Value
+		}
+	}
+	return set.Value
+}
+
+// tellIfOff says that a limit which was just set has no effect yet. The change is made, so a failure to ask is no error.
+func (f *setFlags) tellIfOff(ctx context.Context, io cli.Stdio, set chat.Set) {
+	if !set.LimitsWriting() {
+		return
+	}
+	list, _ := cli.ReadSettings(ctx, f.data)
+	if slices.ContainsFunc(list, func(s chat.Setting) bool { return s.Name == "send-rate" && s.Value == "0" }) {
+		fmt.Fprintf(io.Err, "this limit is off while send-rate is 0; to put it in force: %s\n", cli.DirOf(f.data).Command("parleyd set send-rate 5"))
+	}
+}
+
+func (f *setFlags) misuse(err error) error {
+	return cli.Fail(cli.ExitUsage, err, "parleyd set shows all settings")
+}
+
+// show prints the setting that is named, or all.
+func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error {
+	list, err := cli.ReadSettings(ctx, f.data)
+	if err != nil {
+		return err
+	}
+	if len(named) > 0 {
+		if list = slices.DeleteFunc(list, func(s chat.Setting) bool { return s.Name != named[0] }); len(list) == 0 {
+			return f.misuse(fmt.Errorf("there is no setting %.40q", named[0]))
+		}
+	}
+	switch {
+	case f.json:
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "settings": list})
+	case len(named) > 0:
+		_, err := fmt.Fprintln(io.Out, list[0].Value)
+		return err
+	}
+	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tVALUE\tALLOWED\tMEANING")
+	for _, s := range list {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, s.Value, s.Allowed, s.Meaning)
+	}
+	return t.Flush()
+}

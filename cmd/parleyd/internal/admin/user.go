@@ -1,0 +1,232 @@
+// Package admin has the commands that change a running cluster: its accounts, invites, rooms, settings, members and feature level.
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+)
+
+type userFlags struct {
+	io           cli.Stdio
+	data, record string
+	json, yes    bool
+	life         realnet.Lifetime
+
+	erases, deleted bool // of delete
+	confirmed       string
+}
+
+// recordedAs has the commands that the judge of histories must know of.
+var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume, "delete": lin.AdminDelete}
+
+// UserCommand returns parleyd user.
+func UserCommand(io cli.Stdio) *cobra.Command {
+	f := &userFlags{io: io, life: overview.ResetLife}
+	user := &cobra.Command{
+		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
+		Long: "user manages accounts through any server that runs. Each command waits until its change is in force, and can be\n" +
+			"repeated. Administrators do most of this from their own client: parley user --help.\n\n" +
+			"role puts feature level 4 in force, most other changes level 5. Older versions cannot take part afterwards.\n" +
+			"logout, reset, delete --erase and the role guest wait for level 7: see parleyd upgrade.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	user.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	add := func(use, short string, run func(context.Context, []string) error) *cobra.Command {
+		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+			if most := strings.Count(use, " "); len(args) > most || len(args) < most-strings.Count(use, "[") || f.data == "" {
+				return cli.Usage("it is parleyd user %s", cmd.Use)
+			}
+			if recordedAs[cmd.Name()] != "" && !f.erases { // an erasure is recorded once its account is known
+				if err := recordOperator(cmd.Context(), f.record, f.data, recordedAs[cmd.Name()], args[0]); err != nil {
+					return err
+				}
+			}
+			return run(cmd.Context(), args)
+		}}
+		if recordedAs[cmd.Name()] != "" {
+			cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+		}
+		user.AddCommand(cmd)
+		return cmd
+	}
+	add("list", "Show all accounts", f.list).Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	add("devices NAME", "Show the devices on which an account is logged in", f.devices).Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	logout := add("logout NAME [ID]", "Log an account out everywhere, or on one device; its password stays", f.logout)
+	logout.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
+	reset := add("reset NAME", "Print a link with which a person chooses a new password, once", f.reset)
+	reset.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an imported account that is unclaimed")
+	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
+	add("role NAME admin|member|guest", "Make an account an administrator, a member or a guest", f.role).Flags().StringVar(&f.record, "record", "", recordUsage)
+	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
+		return f.report(cli.Operate(ctx, f.data, chat.Suspend{Name: args[0]}), args[0], "is suspended, and logged out everywhere")
+	})
+	add("resume NAME", "Let a suspended account log in again", func(ctx context.Context, args []string) error {
+		return f.report(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
+	})
+	del := add("delete NAME", "Delete an account and free its name; what it wrote stays, unless you add --erase", f.delete)
+	del.Long = "delete ends an account and frees its name. What it wrote stays.\n\n" +
+		"With --erase its messages, reactions and files are erased too, also if it is deleted already. That cannot be undone,\n" +
+		"so it asks for the name again. A script gives the name with --confirm; --yes is not enough."
+	del.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	del.Flags().BoolVar(&f.erases, "erase", false, "also erase its messages, reactions and files")
+	del.Flags().StringVar(&f.confirmed, "confirm", "", "with --erase: "+confirmUsage)
+	del.Flags().BoolVar(&f.deleted, "deleted", false, "with --erase: mean the last deleted account called NAME that is not erased, though another has taken the name")
+	return user
+}
+
+// report says what is now true of an account, unless the change failed.
+func (f *userFlags) report(err error, name, state string) error {
+	if err == nil {
+		_, err = fmt.Fprintln(f.io.Out, name, state)
+	}
+	return err
+}
+
+func (f *userFlags) list(ctx context.Context, _ []string) error {
+	accounts := []chat.Account{}
+	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+		if err != nil {
+			return cli.ExplainCallError(f.data, err)
+		}
+		accounts = append(accounts, a)
+	}
+	if f.json {
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "accounts": accounts})
+	}
+	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
+	for _, a := range accounts {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, overview.Remark(a))
+	}
+	return t.Flush()
+}
+
+// find gives the account with a name. Its uid is 0 if there is none.
+func (f *userFlags) find(ctx context.Context, name string) (chat.Account, error) {
+	for a, err := range realnet.ReadAccounts(ctx, f.data, strings.ToValidUTF8(name, "?")) {
+		if err != nil || !strings.EqualFold(a.Name, name) {
+			return chat.Account{}, cli.ExplainCallError(f.data, err)
+		}
+		return a, nil // only the first can have the name
+	}
+	return chat.Account{}, nil
+}
+
+func (f *userFlags) passwd(ctx context.Context, args []string) error {
+	account, err := f.find(ctx, args[0])
+	if account.UID == 0 { // before anybody types
+		return cmp.Or(err, cli.ExplainRefused(&realnet.RefusedError{Code: chat.NoSuchUser}))
+	}
+	password, err := cli.NewPassword(ctx, f.io, args[0])
+	if err != nil {
+		return err
+	}
+	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error { return realnet.ResetPassword(ctx, f.data, args[0], password) })
+	if err == nil && account.Admin {
+		f.warnOfInvites(ctx, account.Name)
+	}
+	return f.report(err, args[0], "has the new password, and is logged out everywhere")
+}
+
+// warnOfInvites tells of invites that have outlived their creator's password. Below feature level 7 they do.
+func (f *userFlags) warnOfInvites(ctx context.Context, name string) {
+	open, _ := readInvites(ctx, f.data) // the password is set all the same
+	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
+		fmt.Fprintf(f.io.Err, "parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
+			"To end them: %s\n", name, cli.DirOf(f.data).Command("parleyd user role "+name+" member"))
+	}
+}
+
+func (f *userFlags) role(ctx context.Context, args []string) error {
+	if !overview.IsRole(args[1]) {
+		return cli.Usage("it is parleyd user role NAME admin|member|guest --data DIR")
+	}
+	if args[1] == "admin" {
+		if err := f.confirmNamesake(ctx, args[0]); err != nil {
+			return err
+		}
+	}
+	set := chat.SetRole{Name: args[0], Admin: args[1] == "admin", Guest: args[1] == "guest"}
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
+		return err
+	}
+	err := f.report(cli.Operate(ctx, f.data, set), args[0], "has the role "+args[1])
+	if err == nil && set.Guest {
+		fmt.Fprintln(f.io.Err, "parleyd:", overview.GuestNote(args[0]))
+	}
+	return err
+}
+
+// confirmNamesake warns if a name was another account's before, and asks a person at a terminal whether to go on.
+func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
+	meant, err := f.find(ctx, name)
+	if err != nil || meant.Recreated == 0 || meant.Admin {
+		return err
+	}
+	f.tellNamesake(meant.Name, meant.Recreated)
+	out, isFile := f.io.Out.(*os.File)
+	if _, typed := cli.TerminalOf(f.io); !typed || !isFile || !term.IsTerminal(int(out.Fd())) {
+		return nil
+	}
+	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
+	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || answer != "y" && answer != "yes" {
+		return cmp.Or(err, errors.New("not confirmed: nothing was changed"))
+	}
+	if present, err := f.find(ctx, name); present.UID != meant.UID {
+		return cmp.Or(err, fmt.Errorf("%s was deleted meanwhile: nothing was changed", meant.Name))
+	}
+	return nil
+}
+
+func (f *userFlags) tellNamesake(name string, deletedMs int64) {
+	fmt.Fprintf(f.io.Err, "parleyd: %s is a new account: an earlier one of that name was deleted on %s\n",
+		name, time.UnixMilli(deletedMs).Format(time.DateOnly))
+}
+
+func (f *userFlags) delete(ctx context.Context, args []string) error {
+	if f.erases {
+		return f.erase(ctx, args[0])
+	}
+	if f.deleted || f.confirmed != "" {
+		return cli.Usage("--confirm and --deleted need --erase: nothing was changed")
+	}
+	account, err := f.find(ctx, args[0])
+	if account.UID != 0 && !f.yes {
+		err = confirmDeletion(ctx, f.io, args[0])
+	}
+	if err != nil {
+		return err
+	}
+	return f.report(cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}), args[0], "is deleted")
+}
+
+func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {
+	if _, typed := cli.TerminalOf(io); !typed {
+		return cli.Fail(cli.ExitUsage, errors.New("deleting an account cannot be undone"), "add --yes to do it; parleyd user suspend NAME can be undone")
+	}
+	answer, err := cli.PromptLine(ctx, io, "This cannot be undone. Type the name to delete "+name+": ", false)
+	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), name) {
+		err = errors.New("that is not the name: nothing was changed")
+	}
+	return err
+}

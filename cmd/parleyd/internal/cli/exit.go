@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// The exit codes. parleyd help exit-codes explains them.
+const (
+	ExitOK       = 0
+	ExitNo       = 1 // the answer is no, or an error without a better number
+	ExitNoQuorum = 2 // status
+	ExitUsage    = 64
+	ExitNobody   = 69 // no server answers
+	ExitDisk     = 74
+	ExitConfig   = 78
+)
+
+// Error is an error with its exit code and, when there is one, a remedy.
+type Error struct {
+	Code int
+	Err  error
+	Hint string
+}
+
+// Error returns the text of Err, without the hint.
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *Error) Unwrap() error { return e.Err }
+
+// Fail returns an error with an exit code and a hint, which may be empty.
+func Fail(code int, err error, hint string) error { return &Error{code, err, hint} }
+
+// Usage formats an error with ExitUsage.
+func Usage(format string, args ...any) error {
+	return &Error{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
+}
+
+// Misconfigured returns an error with ExitConfig.
+func Misconfigured(err error, hint string) error { return &Error{ExitConfig, err, hint} }
+
+// Report prints an error and picks the exit code.
+func Report(err error, w io.Writer) int {
+	if err == nil {
+		return ExitOK
+	}
+	code, hint := ExitNo, ""
+	var exit *Error
+	switch {
+	case errors.As(err, &exit):
+		code, hint = exit.Code, exit.Hint
+	case strings.HasPrefix(err.Error(), "unknown command"):
+		code, hint = ExitUsage, "parleyd help shows all commands"
+	}
+	if text := err.Error(); text != "" {
+		fmt.Fprintf(w, "parleyd: %s\n", text)
+	}
+	if hint != "" {
+		fmt.Fprintf(w, "hint: %s\n", hint)
+	}
+	return code
+}

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// Operate gives an operator's command to the server that runs in data.
+func Operate(ctx context.Context, data string, cmd chat.Command) error {
+	_, err := OperateFor(ctx, data, cmd)
+	return err
+}
+
+// OperateFor also gives the result, even that of a refusal.
+func OperateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
+	err = AskServer(ctx, data, func(ctx context.Context) error {
+		did, err = realnet.Operate(ctx, data, cmd)
+		return err
+	})
+	return did, err
+}
+
+// AskServer gives a call to the server that runs in data its time, and its error a remedy.
+func AskServer(ctx context.Context, data string, call func(context.Context) error) error {
+	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
+	defer stop()
+	return ExplainCallError(data, call(ctx))
+}
+
+// ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
+func ExplainCallError(data string, err error) error {
+	var refused *realnet.RefusedError
+	switch {
+	case errors.Is(err, realnet.ErrNotRunning):
+		if _, err := realnet.LoadHome(data); err != nil {
+			return ExplainDataError(data, err)
+		}
+		return &Error{ExitNobody, err, "start it: " + DirOf(data).StartCommand()}
+	case errors.Is(err, realnet.ErrNotAnswering):
+		return &Error{ExitNo, err, DirOf(data).frozenRemedy()}
+	case errors.As(err, &refused):
+		return ExplainRefused(refused)
+	case errors.Is(err, realnet.ErrBadPassword):
+		return err
+	case err != nil && strings.Contains(err.Error(), "waits for parleyd upgrade"):
+		return &Error{ExitNo, err, "once all servers run this version: parleyd upgrade. Older versions cannot take part afterwards"}
+	case err != nil:
+		return &Error{ExitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
+	}
+	return nil
+}
+
+// explainedRefusal has words for a refusal, and keeps its code for callers that have better ones.
+type explainedRefusal struct {
+	refused *realnet.RefusedError
+	text    string
+}
+
+func (e explainedRefusal) Error() string { return e.text }
+
+func (e explainedRefusal) Unwrap() error { return e.refused }
+
+// ExplainRefused puts the cluster's refusal of a command into words.
+func ExplainRefused(err *realnet.RefusedError) error {
+	switch err.Code {
+	case chat.NoSuchUser:
+		return &Error{ExitNo, explainedRefusal{err, "no account has that name"}, "the person signs up first; parleyd user list shows all names"}
+	case chat.RegistrationClosed:
+		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
+	case chat.BadInvite:
+		return Usage("an invite has 1 to %d uses, and lasts %d days at most", chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
+	case chat.BadReset:
+		return Usage("a reset link lasts %v at most, or %v for an imported account that is unclaimed",
+			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
+	case chat.IsBot:
+		return &Error{ExitNo, explainedRefusal{err, "a bot has a token, and no password"}, "parleyd bot token NAME gives it a new one"}
+	case chat.NoPasswords:
+		return errors.New("this cluster has no passwords: its auth is open")
+	case chat.TooManyInvites:
+		return &Error{ExitNo, fmt.Errorf("the cluster has %d open invites, and takes no more", chat.MaxInvites),
+			"parleyd invite list shows them, and parleyd invite revoke ID ends one"}
+	}
+	return err
+}
+
+// RefusalOf gives the code with which the cluster has refused something, or chat.OK.
+func RefusalOf(err error) chat.Code {
+	refused, _ := errors.AsType[*realnet.RefusedError](err)
+	return cmp.Or(refused, &realnet.RefusedError{}).Code
+}
+
+// ReadSettings asks the server in data for the cluster's settings. That needs a majority.
+func ReadSettings(ctx context.Context, data string) (list []chat.Setting, err error) {
+	err = AskServer(ctx, data, func(ctx context.Context) (err error) {
+		list, err = realnet.ReadSettings(ctx, data)
+		return err
+	})
+	return list, err
+}

@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"parley/cmd/internal/shell"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/sqlite"
+)
+
+// remedy says what to do, for one of several servers and for one that is alone: nobody has what that one loses.
+type remedy struct{ several, alone string }
+
+func (r remedy) of(alone bool) string {
+	if alone {
+		return r.alone
+	}
+	return r.several
+}
+
+const (
+	restoreCommand = "parleyd backup restore FILE --name n1 --peers n1=HOST:PORT --data NEW_DIR"
+	joinHere       = "parleyd join --data NEW_DIR here, with an empty directory"
+)
+
+var (
+	diskRemedy = remedy{
+		several: "nothing acknowledged is lost, and the others go on as long as they are a majority. Look at the disk (the system's log has " +
+			"more, see dmesg), then start the server again",
+		alone: "look at the disk (the system's log has more, see dmesg), then start the server again. Nobody else has what is on it: if it " +
+			"answers only now and then, copy the whole directory to another disk first",
+	}
+	missingRemedy = remedy{
+		several: "bring its store back, if it was moved. If it is lost, keep this server off: it has lost its votes and acknowledged entries",
+		alone:   "bring its store back, if it was moved. If it is lost, " + restoreCommand + " makes a new cluster of a backup",
+	}
+	damagedRemedy = "keep the directory as it is: there is no other server that has what is missing. All that is sound in it goes into a " +
+		"backup with  parleyd backup create FILE --data DIR --damaged,  and " + restoreCommand + " makes a new cluster of that"
+	rolledBackRemedy = "if its newest directory is still somewhere, put that back, whole. If it is lost, make a new cluster of what this " +
+		"one has: parleyd backup create FILE, then " + restoreCommand
+)
+
+// MajorityRemedy says how to go on without a majority.
+const MajorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most"
+
+// replaceRemedy follows what is said of a server that must stay off. It cannot know whether the others go on.
+func replaceRemedy(h *realnet.Home) string {
+	return fmt.Sprintf(".\nIf a majority of the servers runs, bring this machine back as a new member: parleyd invite server --instead-of %s on one of them, "+
+		"and %s.\n%s", realnet.NodeName(h.ID), joinHere, MajorityRemedy)
+}
+
+// ExplainDataError says what to do about what ended the server in dir, or keeps a command from its data: whether a person must look
+// at the directory, something has run out, or the disk fails.
+func ExplainDataError(dir string, err error) error {
+	if err == nil || errors.As(err, new(*Error)) {
+		return err
+	}
+	if errors.Is(err, realnet.ErrHung) {
+		return &Error{ExitDisk, err, "check the disk (see dmesg), then start the server again. If the disk is lost: docs/operating/recovery.md"}
+	}
+	home, unknown := realnet.LoadHome(dir)
+	alone := unknown == nil && home.Alone()
+	path, owner, us := realnet.NotOurs(dir)
+	var refused *sqlite.Refused
+	var old *replica.OlderProgram
+	var foreign *realnet.ForeignFilesError
+	switch {
+	case errors.As(err, &foreign):
+		return Misconfigured(err, "if this directory is a copy, "+OwnFilesRemedy+". If no other server uses that folder, delete "+shell.Path(foreign.Record))
+	case errors.Is(err, realnet.ErrRemoved):
+		return Misconfigured(err, "this directory never serves again. To bring the machine back as a new member: parleyd invite server on any server, "+
+			"and "+joinHere)
+	case errors.Is(err, realnet.ErrSuperseded):
+		return Misconfigured(err, "nothing was deleted: parleyd backup create FILE saves what this server has. To bring the machine back: "+
+			"parleyd invite server on the new cluster, and "+joinHere)
+	case errors.Is(err, realnet.ErrTwin):
+		return Misconfigured(err, "do not start this copy again. For one more server: parleyd invite server on any server, and "+joinHere)
+	case errors.As(err, &old):
+		return Misconfigured(err, "run a newer version of parleyd here: the other servers have it. The data is as it was")
+	case errors.As(err, &refused) && refused.Reason == sqlite.Damaged:
+		hint := remedy{refused.Hint, damagedRemedy}
+		if refused.Verdict == sqlite.Rollback {
+			hint.alone = rolledBackRemedy
+		}
+		if unknown == nil && (refused.Verdict == sqlite.Rollback || refused.Verdict == sqlite.LostTail) {
+			hint.several += replaceRemedy(home)
+		}
+		return &Error{ExitDisk, err, hint.of(alone)}
+	case errors.As(err, &refused) && refused.Reason == sqlite.Missing && unknown == nil:
+		return Misconfigured(err, remedy{missingRemedy.several + replaceRemedy(home), missingRemedy.alone}.of(alone))
+	case errors.As(err, &refused):
+		return Misconfigured(err, refused.Hint)
+	case path != "" && (errors.Is(err, fs.ErrPermission) || sqlite.Failed(err)):
+		return Misconfigured(fmt.Errorf("%w: %s belongs to %s, and this is %s", err, path, owner, us), DirOf(dir).ownerRemedy(owner, us))
+	}
+	return openError(err, alone)
+}
+
+// ownerRemedy is for a user, us, who cannot open a file of another owner. It never takes the service's files away from it.
+func (d ServerDir) ownerRemedy(owner, us string) string {
+	if d.Service && us != serviceUser {
+		return sudoRemedy
+	}
+	path := d.path
+	if info, err := os.Lstat(path); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		path += "/" // else chown changes only the link
+	}
+	chown := fmt.Sprintf("have root give %s all of it:  chown -R %[1]s %s", us, shell.Path(path))
+	return Either(d.Service, chown, "run parleyd as "+owner+", or "+chown)
+}
+
+// openError is refuse for what the system says, whatever directory it is about.
+func openError(err error, alone bool) error {
+	err = realnet.Judged(err)
+	what, more := realnet.Shortage(err)
+	switch {
+	case errors.Is(err, syscall.EROFS):
+		return Misconfigured(err, "mount the file system for writing. If it became read-only by itself its disk has failed: see dmesg")
+	case errors.Is(err, syscall.EPERM): // not for want of rights: that is EACCES
+		return Misconfigured(err, "something forbids even its owner to do that: a file made immutable (lsattr -d shows it, chattr -i undoes it), or a security module")
+	case errors.Is(err, fs.ErrPermission):
+		return Misconfigured(err, "run parleyd as the user who owns the directory, or have root give it all of it: chown -R USER DIR")
+	case errors.Is(err, syscall.EADDRINUSE):
+		return Misconfigured(err, "is the server running already? If something else listens there, --advertise HOST:PORT moves this server, and tells the others")
+	case what != "":
+		return &Error{ExitDisk, err, fmt.Sprintf("it has run out of %s. Nothing acknowledged is lost; %s, then try again", what, more)}
+	case replica.EndingOf(err) == replica.TryAgain, errors.As(err, new(*realnet.FatalError)):
+		return &Error{ExitDisk, err, diskRemedy.of(alone)}
+	}
+	return Misconfigured(err, "")
+}
+
+// OwnFilesRemedy is for a directory that shares its folder of files with another.
+const OwnFilesRemedy = "give it files of its own: put a copy of the folder in the place of the link, or remove the link to go on without files"

@@ -1,0 +1,172 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/realnet"
+)
+
+type initFlags struct {
+	setup.Founder
+	policy               policyFlags
+	advertise, tokenFile string
+	thenServe            bool
+
+	serveCmd *cobra.Command // init has its flags, too
+	serve    *serveFlags
+}
+
+// InitCommand returns parleyd init.
+func InitCommand(io cli.Stdio) *cobra.Command {
+	var f initFlags
+	cmd := &cobra.Command{
+		Use:   "init [--team] [--domain NAME] [--advertise HOST:PORT]",
+		Short: "Make a server's directory",
+		Long: "init makes the first server of a cluster. It prints a token with which two more servers can join,\n" +
+			"and the invite with which people do.\n\n" +
+			"  parleyd init --team --domain chat.example.com --advertise 10.0.0.1:2056\n\n" +
+			"It takes the flags of serve too, and the server remembers the same ones. With --serve it runs the server, also\n" +
+			"one that is there already. So a container can give the same command at each start.\n\n" +
+			"With --name, several servers found the cluster together. The first prints a cluster token; the others\n" +
+			"are made with it. Anybody with that token can pose as a founder that has not run yet.\n\n" +
+			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
+			"  parleyd init --name n2 --cluster -      (asks for the token, or reads standard input)",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd, io) },
+	}
+	f.Founder.AddFlags(cmd)
+	fl := cmd.Flags()
+	fl.StringVar(&f.Cluster, "cluster-name", "home", "the cluster's `NAME`")
+	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one (default --listen, else 127.0.0.1:2056)")
+	fl.StringVar(&f.tokenFile, "token-file", "", "write the token to `FILE`, and print no secret")
+	fl.BoolVar(&f.thenServe, "serve", false, "run the server, after making it if it is not there")
+	f.policy.add(cmd)
+	f.serveCmd, f.serve = serveCommand(io)
+	f.serve.flags.VisitAll(func(flag *pflag.Flag) {
+		if fl.Lookup(flag.Name) == nil {
+			flag.Hidden = !slices.Contains([]string{"backups", "domain", "acme-directory", "acme-root"}, flag.Name) // the help of serve has them
+			fl.AddFlag(flag)
+		}
+	})
+	return cmd
+}
+
+func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
+	fl := cmd.Flags()
+	alone := !fl.Changed("name") && !fl.Changed("peers") && !fl.Changed("cluster")
+	switch {
+	case !alone && f.advertise != "":
+		return cli.Usage("--advertise is for a server that begins alone: founders have their addresses in --peers")
+	case !alone && (f.thenServe || f.tokenFile != ""):
+		return cli.Usage("--serve and --token-file are for a server that begins alone")
+	}
+	f.serve.data = cmp.Or(f.Data, filepath.Join("parley-data", cmp.Or(f.Name, "n1")))
+	if f.thenServe { // they may have changed since the server was made
+		f.serve.advertise = f.advertise
+		_ = f.serve.flags.Set("listen", f.Listen) // any text will do
+	}
+	err := f.serve.check()
+	switch {
+	case err != nil:
+	case alone:
+		err = f.foundAlone(cmd.Context(), io, f.serve.data)
+	default:
+		err = f.Found(cmd, io, setup.Founding{Command: "parleyd init --name NAME", Settled: policyNames, Create: f.serve.web.domain.AfterCreating(io.Err, createHome),
+			Birth: func(members []realnet.Member) (realnet.Birth, error) { return f.policy.birth(f.Cluster, members) }})
+	}
+	switch {
+	case err != nil:
+		return err
+	case f.thenServe:
+		return f.serveCmd.RunE(cmd, nil)
+	}
+	if err := f.serve.leave(cmd.Context(), io.Err); err != nil {
+		return err
+	}
+	f.policy.tellTeam(io.Err, f.serve.data)
+	return nil
+}
+
+// foundAlone makes a cluster of one server, which others join. With --serve it goes on where an earlier attempt has ended.
+func (f *initFlags) foundAlone(ctx context.Context, io cli.Stdio, dir string) error {
+	switch made := f.thenServe && cli.Exists(dir, "node.json"); {
+	case made && !isNewFounder(dir):
+		fmt.Fprintf(io.Err, "%s holds a server already, so no cluster is made and no setting changes\n", dir)
+		return nil
+	case !made:
+		if err := f.makeFirst(ctx, io, dir); err != nil {
+			return err
+		}
+	}
+	return f.introduce(io, dir)
+}
+
+// isNewFounder says that init has made the server in dir, alone, and that it has never run.
+func isNewFounder(dir string) bool {
+	home, err := realnet.LoadHome(dir)
+	return err == nil && home.ID == 1 && len(home.Servers()) == 1 && home.Backup == "" && !cli.Exists(dir, "lives")
+}
+
+func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) error {
+	address := cmp.Or(f.advertise, f.Listen, realnet.DefaultServers[0])
+	if err := realnet.CheckAdvertised(address); err != nil {
+		return cli.Fail(cli.ExitUsage, err, "--advertise is what others are told, --listen where the server listens")
+	}
+	birth, err := f.policy.birth(f.Cluster, []realnet.Member{{ID: 1, Address: address}})
+	if err != nil {
+		return err
+	}
+	if setup.HasToken(f.tokenFile) && !cli.Exists(dir, "node.json") { // this server has lost its data, and must not begin a second cluster
+		return cli.Misconfigured(fmt.Errorf("%s holds no server, but %s has the token of a cluster that was made before", dir, f.tokenFile),
+			"to bring this server back: parleyd invite server --instead-of n1 --token-file FILE on another server, and "+
+				"parleyd join --token-file FILE --data DIR here. To begin a new cluster, delete the file")
+	}
+	if _, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
+		return setup.ExplainNotMade(dir, err, initExists)
+	}
+	fmt.Fprintf(io.Err, "made directory %s for server n1 of cluster %s, at %s\n", dir, birth.Name, address)
+	if f.advertise+f.Listen == "" {
+		fmt.Fprintln(io.Err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
+	}
+	setup.WarnOfAddress(ctx, io.Err, address, cmp.Or(f.Listen, address))
+	if !f.thenServe {
+		fmt.Fprintf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
+	}
+	return nil
+}
+
+// introduce says how servers and people join the first server, which has not run yet. It can be repeated.
+func (f *initFlags) introduce(io cli.Stdio, dir string) error {
+	home, err := realnet.LoadHome(dir)
+	if err != nil {
+		return cli.ExplainDataError(dir, err)
+	}
+	if err := f.serve.web.domain.Found(io.Err, dir); err != nil {
+		return err
+	}
+	token, err := realnet.FirstJoinToken(dir)
+	switch {
+	case err != nil:
+		return cli.ExplainDataError(dir, err)
+	case f.tokenFile == "":
+		setup.TellToken(io, cli.DirOf(dir), cli.Either(f.advertise+f.Listen == "", "this machine, twice,", "two more machines"), token)
+		return setup.TellFirstInvite(io, dir, &home.Birth)
+	case !home.Settings.ClosedRegistration:
+		fmt.Fprintf(io.Err, "once the server runs, this prints an invite for the first administrator:  %s\n", cli.DirOf(dir).Command("parleyd invite --admin"))
+	}
+	return setup.WriteToken(io, f.tokenFile, token)
+}
+
+const initExists = "init never touches existing data; choose another --data, or move it away yourself"
+
+func createHome(dir string, home realnet.Home) error {
+	return setup.ExplainNotMade(dir, realnet.CreateHome(dir, home, nil), initExists)
+}

@@ -1,0 +1,170 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/realnet"
+)
+
+// JoinCommand is serve, with all its flags, after the directory is made.
+func JoinCommand(io cli.Stdio) *cobra.Command {
+	cmd, f := serveCommand(io)
+	cmd.Use, cmd.Short = "join [TOKEN] --data DIR", "Make a new server of a cluster, and run it"
+	cmd.Long = "join makes a server's directory with the token of parleyd init or parleyd invite server, and then does what\n" +
+		"serve does. Without TOKEN, or with -, it asks for it or reads standard input.\n\n" +
+		"With --token-file it waits for that file. If DIR holds a server already, it reads no token and runs that one. So a\n" +
+		"container can give the same command at each start.\n\n" +
+		"The new server fetches all data, and then votes: at once if it replaces another, else as soon as the number of\n" +
+		"voters comes out odd. That also waits until a majority of the new voters has all files; parleyd members shows it.\n" +
+		"By default it advertises the address from which it reaches the cluster, with port 2056."
+	serve, noServe := cmd.RunE, cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
+	tokenFile := cmd.Flags().String("token-file", "", "read the token from `FILE`, unless the directory holds a server")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 || len(args) == 1 && *tokenFile != "" || f.data == "" {
+			return cli.Usage("join takes one token at most, and needs --data DIR: a new directory for this server")
+		}
+		listen := f.listen                             // check may fill in a remembered one
+		if err := f.check(); err != nil && !*noServe { // before the token is used
+			return err
+		}
+		if *tokenFile != "" && cli.Exists(f.data, "node.json") {
+			fmt.Fprintf(io.Err, "%s holds a server already, so no token is read\n", f.data)
+		} else if token, err := joinToken(cmd.Context(), io, append(args, "-")[0], *tokenFile); err != nil {
+			return err
+		} else if err := join(cmd.Context(), io, token, f.data, listen, f.advertise); err != nil {
+			return err
+		}
+		if *noServe {
+			return f.leave(cmd.Context(), io.Err)
+		}
+		return serve(cmd, nil)
+	}
+	return cmd
+}
+
+// joinToken reads the token from its file, if there is one, and else from the argument.
+func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token realnet.JoinToken, err error) {
+	var text string
+	if file != "" {
+		text, err = setup.AwaitToken(ctx, io, file)
+	} else {
+		text, err = cli.ReadToken(argument, io)
+	}
+	if err != nil {
+		return token, err
+	}
+	if token, err = realnet.ParseJoinToken(text); err != nil {
+		return token, cli.Fail(cli.ExitUsage, err, "parleyd invite server prints one, on any server of the cluster")
+	}
+	return token, nil
+}
+
+const (
+	joinWithin       = 10 * time.Second // join tries so long to get an answer …
+	joinSlowlyWithin = 30 * time.Second // … and then so long, if there was no time to connect
+)
+
+func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, advertise string) error {
+	if home, err := realnet.LoadHome(data); err == nil && home.JoinedWith(token) {
+		fmt.Fprintf(io.Err, "%s has joined already\n", data)
+		return nil
+	}
+	address, err := joinAddress(ctx, token, listen, advertise) // before the token is used
+	if err != nil {
+		return err
+	}
+	try := func(within time.Duration) (*realnet.Home, error) {
+		ctx, stop := context.WithTimeout(ctx, within)
+		defer stop()
+		return realnet.JoinCluster(ctx, data, token, cmp.Or(listen, address), address)
+	}
+	home, err := try(joinWithin)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		fmt.Fprintf(io.Err, "no answer from %s within %v: trying for %v more\n", strings.Join(token.Servers, ", "), joinWithin, joinSlowlyWithin)
+		home, err = try(joinSlowlyWithin)
+	}
+	switch {
+	case errors.As(err, new(*realnet.ChangeRefused)):
+		return err
+	case errors.Is(err, realnet.ErrNoMember):
+		return cli.Fail(cli.ExitNobody, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
+	case err != nil:
+		return setup.ExplainNotMade(data, err, "a new member needs an empty directory: choose another --data, or move this one away")
+	}
+	fmt.Fprintf(io.Err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
+		data, realnet.NodeName(home.ID), home.Name, address, cli.DirOf(data).StartCommand())
+	setup.TellRecordsOfNewServer(ctx, io.Err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
+	return nil
+}
+
+// otherTokenRemedy is needed because a token names only the servers of its time: that of init names one.
+const otherTokenRemedy = "If those servers stay down or frozen, parleyd invite server on another one prints a token that names all"
+
+// noMemberRemedy tells a cluster that cannot be reached from one that cannot decide.
+func noMemberRemedy(token realnet.JoinToken, err error) string {
+	switch {
+	case !errors.As(err, new(net.Error)):
+		return "a majority must run, and be reachable from here. Then give the same command again"
+	case setup.OnlyLoopback(token):
+		return "start the servers, and give the same command again. The token's addresses work on their own machine only: " + setup.LoopbackRemedy
+	}
+	return "run parleyd status on a server. If that finds a majority and has no warning about --listen, check the name and the " +
+		"firewall between here and there. Then give the same command again"
+}
+
+// joinAddress is what the others are told. It refuses an address at which they could not reach this server.
+func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
+	local, unknown := token.LocalHost()
+	address := cmp.Or(advertise, listen)
+	if host, port, _ := net.SplitHostPort(listen); advertise == "" && (listen == "" || port != "" && (host == "" || net.ParseIP(host).IsUnspecified())) {
+		if unknown != nil {
+			return "", cli.Misconfigured(fmt.Errorf("find this machine's address: %w", unknown), "say it with --advertise HOST:PORT")
+		}
+		address = net.JoinHostPort(local, cmp.Or(port, defaultPort(ctx, local, token.Servers)))
+	}
+	if err := realnet.CheckAdvertised(address); err != nil {
+		return "", cli.Usage("%v", err)
+	}
+	elsewhere := unknown == nil && !net.ParseIP(local).IsLoopback()
+	if elsewhere && realnet.MeansLoopback(address) {
+		return "", cli.Usage("other machines cannot reach %s: this one is %s to them", address, local)
+	}
+	host, port, _ := net.SplitHostPort(address)
+	remedy := fmt.Sprintf("give  --advertise %s --listen :%s", shell.Word(address), port)
+	switch loopback, err := realnet.TryListen(ctx, cmp.Or(listen, address)); {
+	case listen == "" && errors.As(err, new(*realnet.MissingAddressError)):
+		return "", cli.Misconfigured(err, "correct --advertise. If the others do reach this machine there, as behind NAT or in most clouds, "+remedy)
+	case err != nil:
+		return "", cli.Misconfigured(err, "choose an address of this machine and a free port with --listen HOST:PORT")
+	case elsewhere && loopback && cmp.Or(listen, address) == address:
+		return "", cli.Misconfigured(fmt.Errorf("other machines could not reach this server: %s is a loopback address here (see /etc/hosts)", host), remedy)
+	}
+	return address, nil
+}
+
+// defaultPort is 2056. On loopback, where all servers share a machine, it is the first free one of 2056, 3056, and so on.
+func defaultPort(ctx context.Context, host string, taken []string) string {
+	for port := 2056; net.ParseIP(host).IsLoopback() && port < 20000; port += 1000 {
+		address := net.JoinHostPort(host, strconv.Itoa(port))
+		if slices.Contains(taken, address) {
+			continue
+		}
+		if _, err := realnet.TryListen(ctx, address); err == nil {
+			return strconv.Itoa(port)
+		}
+	}
+	return realnet.DefaultPort
+}

@@ -1,0 +1,96 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+	"parley/realnet/monitor"
+	"parley/realnet/wire"
+)
+
+const defaultMetrics = "127.0.0.1:2057"
+
+// monitoring serves metrics and health checks for as long as the process runs, also between two lives of the server.
+type monitoring struct {
+	address  string
+	profiles bool
+	server   atomic.Pointer[realnet.Server] // nil: none is open
+}
+
+func (m *monitoring) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&m.address, "metrics", "", "`host:port` for /metrics, /healthz and /readyz, or off (default "+defaultMetrics+", or a free port)")
+	cmd.Flags().BoolVar(&m.profiles, "profiles", false, "serve /debug/pprof/ at the address of --metrics, even if that is not loopback")
+}
+
+// start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried again and again.
+func (m *monitoring) start(log *slog.Logger) (stop func(), err error) {
+	if m.address == "off" {
+		return func() {}, nil
+	}
+	_, port, err := net.SplitHostPort(cmp.Or(m.address, defaultMetrics))
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
+	if err != nil {
+		return nil, cli.Usage("--metrics wants HOST:PORT or off: %v", err)
+	}
+	return background(func(ctx context.Context) {
+		if l := m.listen(ctx, log); l != nil {
+			log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
+			monitor.Serve(ctx, l, monitor.Handler(m.status, m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()))
+		}
+	}), nil
+}
+
+// listen gives nil if ctx ends first.
+func (m *monitoring) listen(ctx context.Context, log *slog.Logger) net.Listener {
+	for first := true; ; first = false {
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp", cmp.Or(m.address, defaultMetrics))
+		if err != nil && m.address == "" {
+			l, err = net.Listen("tcp", "127.0.0.1:0")
+		}
+		if err == nil {
+			return l
+		}
+		if first && ctx.Err() == nil {
+			log.Error("no metrics and no health checks until their address is there and free: --metrics chooses another", "err", err)
+		}
+		select {
+		case <-time.After(tryAddressEvery):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {
+	if server := m.server.Load(); server != nil {
+		return server.Status(ctx, nil)
+	}
+	return nil, monitor.ErrNotOpen
+}
+
+// background runs work until stop, which waits for its end, but not for a disk that hangs.
+func background(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() { // ends with the process at the latest
+		defer close(ended)
+		work(ctx)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-ended:
+		case <-time.After(5 * openGrace):
+		}
+	}
+}

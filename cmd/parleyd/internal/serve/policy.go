@@ -1,0 +1,129 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/storage"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// policyFlags are the replicated settings that can be chosen when a cluster is born.
+type policyFlags struct {
+	auth, login, registration string
+	rate, queue               int
+	team                      bool
+	flags                     *pflag.FlagSet
+}
+
+var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password", "backup-every", "backup-keep"}
+
+// teamSettings is what --team stands for.
+var teamSettings = []chat.Set{
+	{Name: "registration", Value: "invite"},
+	{Name: "login-policy", Value: "multi"},
+	{Name: "min-password", Value: "10"},
+	{Name: "backup-every", Value: "1d"},
+}
+
+func (p *policyFlags) add(cmd *cobra.Command) {
+	d := chat.DefaultSettings()
+	f := cmd.Flags()
+	f.BoolVar(&p.team, "team", false, "set up for a team: invites only, several devices each, passwords of 10 characters, daily backups; other flags win")
+	f.StringVar(&p.auth, "auth", "password", "`HOW` people log in: password, or open, where anybody can log in to any account")
+	f.StringVar(&p.login, "login-policy", "exclusive", "the `POLICY` for an account's devices: exclusive allows one at a time, multi several")
+	f.StringVar(&p.registration, "registration", "open", "`WHO` can sign up: open (anybody), invite (people with an invite), or closed (nobody)")
+	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "one account may send `N` messages per second; 0 means no limit")
+	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "at most `N` messages and other events wait for one account")
+	f.Int("min-password", 0, "a new password must have `N` characters")
+	f.String("backup-every", "off", "`time` between the backups of each server, such as 6h")
+	f.Int("backup-keep", chat.DefaultBackupKeep, "each server keeps its newest `N` backups")
+	p.flags = f
+}
+
+func (p *policyFlags) settings() (chat.Settings, error) {
+	s := chat.DefaultSettings()
+	var err error
+	choose := func(name, value, no, yes string) bool {
+		if value != no && value != yes {
+			err = errors.Join(err, cli.Usage("--%s is %q, want %s or %s", name, value, no, yes))
+		}
+		return value == yes
+	}
+	s.OpenAuth = choose("auth", p.auth, "password", "open")
+	s.MultiLogin = choose("login-policy", p.login, "exclusive", "multi")
+	s.ClosedRegistration, s.InviteOnly = p.registration == "closed", p.registration == "invite"
+	if !s.ClosedRegistration && !s.InviteOnly && p.registration != "open" {
+		err = errors.Join(err, cli.Usage("--registration is %q, want open, invite or closed", p.registration))
+	}
+	s.SendPerSec, s.MaxQueue = p.rate, p.queue
+	for _, set := range p.named() {
+		var bad error
+		if s, bad = s.With(set.Name, set.Value); bad != nil {
+			err = errors.Join(err, cli.Usage("--%v", bad))
+		}
+	}
+	if err == nil {
+		if bad := s.Check(); bad != nil {
+			err = cli.Usage("%v", bad)
+		}
+	}
+	return s, err
+}
+
+// named lists what --team sets where no other flag does, and the flags that have a value as parleyd set takes it.
+func (p *policyFlags) named() (list []chat.Set) {
+	backups, _ := p.flags.GetString("backups") // only init has it
+	noBackups := backups == setup.Off
+	for _, set := range teamSettings {
+		if p.team && !p.flags.Changed(set.Name) && !(set.Name == "backup-every" && noBackups) {
+			list = append(list, set)
+		}
+	}
+	for _, name := range []string{"min-password", "backup-every", "backup-keep"} {
+		if flag := p.flags.Lookup(name); flag.Changed {
+			list = append(list, chat.Set{Name: name, Value: flag.Value.String()})
+		}
+	}
+	return list
+}
+
+// birth is that of a new cluster.
+func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birth, error) {
+	settings, err := p.settings()
+	if err != nil {
+		return realnet.Birth{}, err
+	}
+	b, err := realnet.NewBirth(name, members, settings)
+	if err != nil {
+		return b, cli.Usage("--peers: %v", err)
+	}
+	return b, nil
+}
+
+// tellTeam says what --team has come to, for the cluster of the server in dir.
+func (p *policyFlags) tellTeam(w io.Writer, dir string) {
+	home, err := realnet.LoadHome(dir)
+	if err != nil || !p.team {
+		return
+	}
+	var list []string
+	for _, s := range home.Settings.Describe() {
+		if slices.ContainsFunc(teamSettings, func(set chat.Set) bool { return set.Name == s.Name }) {
+			list = append(list, s.Name+" "+s.Value)
+		}
+	}
+	fmt.Fprintf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
+	if plan, _ := storage.LastKnownPlan(dir, nil); plan.Dir != "" {
+		fmt.Fprintf(w, "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n", plan.Dir)
+	}
+}

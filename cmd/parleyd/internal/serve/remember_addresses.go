@@ -1,0 +1,361 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/pflag"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/realnet"
+)
+
+// A server remembers the flags that say where it is reached, once they have worked. It never remembers a flag that lowers its
+// guard or records data, such as --insecure, --diary, --profiles, --peer and --web-proxy: people turn those off by leaving them out.
+// The advertised address is kept with the members, and the domain in the cluster's rows.
+
+// listenFor is remembered beside --listen: the advertised address of that time. A server that moves forgets where it listened.
+const listenFor = "listen-for"
+
+// addressMemory joins a command line with what the server remembers.
+type addressMemory struct {
+	flags *pflag.FlagSet
+	data  string
+
+	given   setup.Remembered // on the command line; an empty value turns the flag off
+	old     setup.Remembered // from earlier starts
+	changes setup.Remembered // to be remembered
+	failed  map[string]error // by flag: why nobody can listen there
+	unread  error            // why old is not known
+
+	withoutProxy []string // flags of the page that this start leaves out, because they need --web-proxy
+	pageError    error    // why this start leaves out all remembered flags of the page
+}
+
+func (m *addressMemory) value(name string) string {
+	if flag := m.flags.Lookup(name); flag != nil {
+		return flag.Value.String()
+	}
+	return ""
+}
+
+// use gives flags their values for this start.
+func (m *addressMemory) use(values setup.Remembered, names ...string) {
+	for _, name := range names {
+		if flag := m.flags.Lookup(name); flag != nil {
+			_ = flag.Value.Set(values[name]) // any text will do
+		}
+	}
+}
+
+// readCommandLine fills given, the first time that it is called.
+func (m *addressMemory) readCommandLine() error {
+	if m.given != nil {
+		return nil
+	}
+	m.given = setup.Remembered{}
+	for _, name := range setup.AddressFlags {
+		switch value := m.value(name); {
+		case !m.flags.Changed(name), name == "listen" && value == "":
+		case name == "listen":
+			m.given[name] = value
+		case value == "", value == setup.Default, value == setup.Off && !slices.Contains(setup.PortFlags, name):
+			m.given[name] = ""
+		case name == "web-cert" || name == "web-key":
+			whole, err := setup.Absolute(value)
+			if err != nil {
+				return cli.Usage("--%s: %v", name, err)
+			}
+			m.given[name] = whole
+		default:
+			m.given[name] = value
+		}
+	}
+	return nil
+}
+
+// apply gives the flags that were left out their remembered values, for the server in data. checkPage checks the flags of the page.
+func (m *addressMemory) apply(data string, checkPage func() error) error {
+	if err := m.readCommandLine(); err != nil {
+		return err
+	}
+	m.data, m.changes, m.failed = data, m.given.With(nil), map[string]error{}
+	m.old, m.unread = setup.Recall(data)
+	m.chooseListen()
+	m.use(m.old.With(m.changes), setup.AddressFlags...)
+	if home, err := realnet.LoadHome(data); err == nil && m.given["listen"] == setup.Default {
+		m.use(setup.Remembered{"listen": m.advertised(home)}, "listen")
+	}
+	return m.choosePage(checkPage)
+}
+
+func (m *addressMemory) advertised(home *realnet.Home) string {
+	return cmp.Or(m.value("advertise"), home.Address(home.ID))
+}
+
+func (m *addressMemory) chooseListen() {
+	home, err := realnet.LoadHome(m.data)
+	if err != nil {
+		return // the start reports it
+	}
+	advertised, listen := m.advertised(home), m.given["listen"]
+	if listen == setup.Default {
+		listen = advertised
+	}
+	switch {
+	case listen == "" && m.old[listenFor] == advertised:
+	case listen == "" || listen == home.ListenFor(advertised):
+		m.changes["listen"], m.changes[listenFor] = "", ""
+	default:
+		m.changes["listen"], m.changes[listenFor] = listen, advertised
+	}
+}
+
+// choosePage settles the flags of the page, which depend on each other. A command line that works by itself never fails for
+// what is remembered.
+func (m *addressMemory) choosePage(check func() error) error {
+	try := func(values setup.Remembered) error {
+		m.use(values, setup.PageFlags...)
+		return check()
+	}
+	m.withoutProxy, m.pageError = nil, nil
+	m.forgetDependents()
+	alone := try(m.given)
+	switch web := m.old.With(m.given)["web"]; {
+	case web == setup.Off && (m.given["web"] == setup.Off || !m.givesPage()): // the other flags are not checked, so they only can be forgotten
+		for _, name := range setup.PageFlags[1:] {
+			if m.changes[name] != "" {
+				delete(m.changes, name)
+			}
+		}
+		return try(setup.Remembered{"web": setup.Off})
+	case m.given["web"] != "" && alone == nil: // it describes the whole page, as it does for version 0.2
+		m.forget(setup.PageFlags...)
+		return nil
+	case web == setup.Off: // other flags ask for the page again
+		m.forget("web")
+	}
+	err := try(m.applicable())
+	if _, keyGiven := m.given["web-key"]; err != nil && m.given["web-cert"] != "" && !keyGiven && alone == nil {
+		m.forget("web-key") // the new file has its own
+		err = try(m.applicable())
+	}
+	switch {
+	case err == nil || !slices.ContainsFunc(setup.PageFlags, m.recalls):
+		return err
+	case alone != nil:
+		return cli.Fail(cli.ExitUsage, err, m.pageRemedy())
+	}
+	m.pageError = err
+	return try(m.given)
+}
+
+func (m *addressMemory) behindProxy() bool { return m.flags.Changed("web-proxy") }
+
+func (m *addressMemory) givesPage() bool {
+	return slices.ContainsFunc(setup.PageFlags, func(name string) bool { return m.given[name] != "" })
+}
+
+// forget drops the remembered values of flags that the command line does not have.
+func (m *addressMemory) forget(names ...string) {
+	for _, name := range names {
+		m.changes[name] = m.given[name]
+	}
+}
+
+// forgetDependents drops what makes no sense without a flag that is turned off.
+func (m *addressMemory) forgetDependents() {
+	turnedOff := func(name string) bool {
+		value, named := m.given[name]
+		return named && value == "" && m.old[name] != ""
+	}
+	if turnedOff("web-url") {
+		m.forget("web-name")
+	}
+	if turnedOff("web-cert") {
+		m.forget("web-key", "web-name")
+		if !m.behindProxy() {
+			m.forget(m.needingTLS()...)
+		}
+	}
+}
+
+// needingTLS lists the remembered flags that are refused without a certificate or a proxy.
+func (m *addressMemory) needingTLS() []string {
+	return slices.DeleteFunc([]string{"web", "web-url"}, func(name string) bool {
+		return !m.recalls(name) || name == "web" && (m.old[name] == setup.Off || realnet.MeansLoopback(m.old[name]))
+	})
+}
+
+// applicable gives the values that go with this start's --web-proxy, or with its absence. The others stay remembered.
+func (m *addressMemory) applicable() setup.Remembered {
+	values := m.old.With(m.changes)
+	switch {
+	case m.behindProxy():
+		values["web-name"] = m.given["web-name"]
+	case values["web-cert"] == "":
+		m.withoutProxy = m.needingTLS()
+		for _, name := range m.withoutProxy {
+			values[name] = ""
+		}
+	}
+	return values
+}
+
+// recalls says that a flag's value comes from an earlier start.
+func (m *addressMemory) recalls(name string) bool {
+	_, changed := m.changes[name]
+	return !changed && m.old[name] != ""
+}
+
+// line writes remembered flags as a command line has them.
+func (m *addressMemory) line(names ...string) (line string) {
+	for _, name := range names {
+		if m.recalls(name) {
+			line += cli.Either(line == "", "", " ") + "--" + name + " " + shell.Word(m.old[name])
+		}
+	}
+	return line
+}
+
+func (m *addressMemory) pageRemedy() string {
+	return fmt.Sprintf("%s is remembered from an earlier start. Start the server once with new values, or with --web-cert off --web-url off --web default",
+		m.line(setup.PageFlags...))
+}
+
+// howToEnd says how to be rid of a remembered flag.
+func howToEnd(name, value string) string {
+	switch {
+	case name == "listen" || name == "domain-listen" || value == setup.Off:
+		return "--" + name + " default"
+	case name == "web" || name == "metrics":
+		return "--" + name + " off, or --" + name + " default"
+	case name == "web-key":
+		return "--web-cert off"
+	}
+	return "--" + name + " off"
+}
+
+// probe finds out whether the server could listen where these flags say.
+func (m *addressMemory) probe(ctx context.Context, names ...string) {
+	ctx, stop := context.WithTimeout(ctx, setup.LookupWithin)
+	defer stop()
+	for _, name := range names {
+		if address := m.value(name); address != "" && address != setup.Off {
+			l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+			if m.failed[name] = err; err == nil {
+				_ = l.Close()
+			}
+		}
+	}
+}
+
+// save remembers the changes that work, and tells complain of the others.
+func (m *addressMemory) save(complain func(text string, err error)) (saved setup.Remembered) {
+	saved = m.changes.With(nil)
+	for _, name := range setup.AddressFlags {
+		switch err := m.failed[name]; {
+		case name == "web" && m.pageError != nil && m.givesPage():
+			complain("the page's new flags are not remembered, because they do not go with the remembered ones", m.pageError)
+		case err == nil:
+			continue
+		case m.recalls(name):
+			complain(fmt.Sprintf("%s is remembered from an earlier start, and fails. To be rid of it, start the server once with %s",
+				m.line(name), howToEnd(name, m.old[name])), err)
+			continue
+		default:
+			complain(fmt.Sprintf("--%s %s fails, so it is not remembered", name, shell.Word(m.value(name))), err)
+		}
+		maps.DeleteFunc(saved, func(flag, _ string) bool {
+			return flag == name || name == "web" && slices.Contains(setup.PageFlags, flag) || name == "listen" && flag == listenFor
+		})
+	}
+	err := m.unread // writing would replace the file, and with it the schedule of backups
+	if err == nil {
+		err = setup.Remember(m.data, saved)
+	}
+	if err != nil {
+		complain("no address is remembered; if "+setup.RememberedFile(m.data)+" is damaged, remove it and give all flags again", err)
+		return nil
+	}
+	return saved
+}
+
+// keep is for a server that has opened its directory and its port. It remembers what works, and logs all that is remembered.
+func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *slog.Logger) {
+	m.probe(ctx, "web", "domain-listen")
+	saved := m.save(func(text string, err error) { log.Error(text, "err", err) })
+	if home, err := realnet.LoadHome(m.data); err == nil {
+		log.Info("the server remembers its address; --advertise HOST:PORT and --listen HOST:PORT change it", "advertise", m.advertised(home), "listen", server.Addr())
+	}
+	for _, name := range setup.AddressFlags {
+		value, changed := saved[name]
+		switch {
+		case m.recalls(name):
+			log.Info("remembered from an earlier start", "flag", m.line(name), "to end it", howToEnd(name, m.old[name]))
+		case value != "":
+			log.Info("remembered for later starts", "flag", "--"+name+" "+shell.Word(value), "to end it", howToEnd(name, value))
+		case changed && m.old[name] != "":
+			log.Info("forgotten", "flag", "--"+name+" "+shell.Word(m.old[name]))
+		}
+	}
+	if len(m.withoutProxy) > 0 {
+		log.Warn("the page is for this machine only, because --web-proxy is never remembered. Give it at each start, "+
+			"or forget the flags that need it: --web default --web-url off", "not in use", m.line(m.withoutProxy...))
+	}
+}
+
+// warning wraps what serves the page, so that the server's status tells if its remembered flags fail.
+func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) func(context.Context, *realnet.Gateway) {
+	if m.pageError == nil {
+		return serve
+	}
+	return func(ctx context.Context, g *realnet.Gateway) {
+		g.Warn("remembered", cli.OneLine(fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.pageError, m.pageRemedy())))
+		serve(ctx, g)
+	}
+}
+
+// leave remembers the flags for the first start of a server that was just made. A service may bind ports that this user may not.
+func (m *addressMemory) leave(ctx context.Context, complain func(text string, err error)) {
+	if m.probe(ctx, setup.PortFlags...); m.changes["listen"] != "" {
+		m.probe(ctx, "listen")
+	}
+	for name, err := range m.failed {
+		if errors.Is(err, syscall.EACCES) {
+			delete(m.failed, name)
+		}
+	}
+	m.save(complain)
+}
+
+// listenRemedy is empty unless the server was to listen at a remembered address that is not the advertised one.
+func (m *addressMemory) listenRemedy() string {
+	home, err := realnet.LoadHome(m.data)
+	if err != nil || m.given["listen"] != "" {
+		return ""
+	}
+	advertised := m.advertised(home)
+	if listen := cmp.Or(m.value("listen"), home.ListenFor(advertised)); listen != advertised {
+		return fmt.Sprintf("--listen %s is remembered. To be rid of it, start the server once with another, or with --listen default for %s", shell.Word(listen), advertised)
+	}
+	return ""
+}
+
+// explain adds to the error that has ended a server that its port was a remembered one.
+func (m *addressMemory) explain(err error) error {
+	exit, _ := errors.AsType[*cli.Error](err)
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "listen" && op.Net != "unix" && exit != nil && m.listenRemedy() != "" {
+		return cli.Fail(exit.Code, err, "is the server running already? "+m.listenRemedy())
+	}
+	return err
+}

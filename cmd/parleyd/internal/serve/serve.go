@@ -1,0 +1,321 @@
+// Package serve has the commands that make and run servers: init, join, serve and dev.
+package serve
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
+	"parley/cmd/parleyd/internal/storage"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/diary"
+	"parley/realnet/progress"
+)
+
+type serveFlags struct {
+	data, listen, log, diary        string
+	advertise, peer                 string
+	insecure, attached, noSearch    bool
+	recordPauses                    bool
+	ballast, answers, buffers       cli.Size
+	fileCache                       cli.Size
+	requests, share, feeds, guesses int
+	limits                          realnet.Limits
+	progress                        *progress.Line
+	password                        int
+	staleFor, warnAfter, fileGrace  time.Duration
+	purgeAfter                      time.Duration
+	web                             webFlags
+	monitoring                      monitoring
+	backups                         storage.Schedule
+	memory                          addressMemory
+	flags                           *pflag.FlagSet
+}
+
+// Command returns parleyd serve.
+func Command(io cli.Stdio) *cobra.Command {
+	cmd, _ := serveCommand(io)
+	return cmd
+}
+
+// serveCommand also gives the flags, for the commands that make a server and then run it.
+func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
+	f := &serveFlags{ballast: 64 << 20, answers: 128 << 20, buffers: 64 << 20, fileCache: 1 << 30}
+	cmd := &cobra.Command{
+		Use:   "serve --data DIR",
+		Short: "Run a server in the foreground",
+		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
+			"answers open requests, and exits. Logs go to standard error.\n\n" +
+			"The server remembers --listen, --advertise, --web, --web-cert, --web-key, --web-url, --web-name, --domain-listen,\n" +
+			"--metrics and its backups, once they work. Each start logs them, and how to end each: with off, or default.\n" +
+			"All other flags hold for one start, such as --insecure, --diary, --profiles, --peer and --web-proxy.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if f.flags.Changed("min-password") && f.password == 0 {
+				f.password = -1 // see ServerConfig.Password
+			}
+			f.progress = progress.From(cmd.Context())
+			io := cli.Stdio{In: io.In, Out: f.progress.Above(io.Out), Err: f.progress.Above(io.Err)}
+			return unhurried(io, f.missing, func(io cli.Stdio) error { return cli.CompleteHints(cmd, f.run(cmd.Context(), io)) })
+		},
+	}
+	f.monitoring.add(cmd)
+	f.backups.AddFlags(cmd)
+	fl := cmd.Flags()
+	f.flags, f.memory.flags = fl, fl
+	fl.StringVar(&f.data, "data", "", "`DIR` is the server's directory")
+	fl.StringVar(&f.listen, "listen", "", "`host:port` to listen on; the word default means the advertised address. Without this flag, as last time")
+	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
+	fl.StringVar(&f.peer, "peer", "", "`host:port` of another server; needed only if the addresses of all others have changed")
+	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
+	fl.BoolVar(&f.noSearch, "no-search", false, "keep no search index, and refuse searches")
+	fl.StringVar(&f.log, "log", "text", "the `FORMAT` of the server's log messages: text or json")
+	fl.Var(&f.ballast, "ballast", "disk space that the server reserves, so that it can start when the disk is full")
+	fl.Var(&f.fileCache, "file-cache", "disk space for copies of files that are in the bucket")
+	fl.DurationVar(&f.fileGrace, "file-grace", 5*time.Minute, "how long the bytes of a file stay on disk after its message is erased")
+	fl.DurationVar(&f.purgeAfter, "purge-after", 2*time.Minute, "how long an erased text stays in the log, so that servers that are briefly away can catch up")
+	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")
+	fl.IntVar(&f.requests, "requests", 1024, "requests that one account may have open; all together 16 times as many")
+	fl.Var(&f.buffers, "buffers", "memory for requests and answers that are on their way, of all clients")
+	fl.IntVar(&f.share, "share", 10, "`percent` of the server's time that one account gets while others are active; 100: no limit")
+	fl.IntVar(&f.feeds, "feeds", 1024, "feeds that one account may have open; all together 64 times as many")
+	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
+	fl.IntVar(&f.password, "min-password", 0, "on this server, a new password must have `N` characters (default: the cluster's setting)")
+	fl.StringVar(&f.diary, "diary", "", "write an input log to `DIR`, message texts included, for parleysim replay --diary")
+	fl.BoolVar(&f.recordPauses, "record-pauses", false, "write an execution trace to DIR/pauses for the first long pause, too, and not only for those that follow it")
+	fl.IntVar(&f.limits.Connections, "max-connections", 0, "limit on client connections (default: what file descriptors allow, at most 16384)")
+	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
+	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
+	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "calls per second on a connection without a login, after the first 4096 calls")
+	fl.DurationVar(&f.staleFor, "stale-for", 0, "how long the server answers stale reads after its last contact with a majority (default 240h)")
+	fl.DurationVar(&f.warnAfter, "warn-after", 10*time.Minute, "how long a problem must last before administrators are told; 0 means never")
+	f.web.add(fl)
+	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
+	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
+	return cmd, f
+}
+
+// An erasure may wait for two rounds of the purge, and each for one and a half times --purge-after: nine minutes at most.
+// --file-grace does not follow it, because that also sets how often the leader lists the bucket.
+const minPurgeAfter, maxPurgeAfter = 100 * time.Millisecond, 3 * time.Minute
+
+// check refuses bad flags, and gives those that were left out their remembered values. The directory need not be made yet.
+func (f *serveFlags) check() error {
+	if err := cmp.Or(f.backups.Check(f.flags), f.web.domain.Check()); err != nil {
+		return err
+	}
+	if f.answers < 1<<20 || f.requests < 1 || f.requests > 1<<20 {
+		return cli.Usage("--answers is %v and --requests %d: want at least 1MiB, and 1 to %d", &f.answers, f.requests, 1<<20)
+	}
+	if f.buffers < 1<<20 || f.share < 1 || f.share > 100 {
+		return cli.Usage("--buffers is %v and --share %d: want at least 1MiB, and 1 to 100", &f.buffers, f.share)
+	}
+	if min(f.feeds, f.guesses) < 1 || max(f.feeds, f.guesses) > 1<<20 {
+		return cli.Usage("--feeds is %d and --guesses %d: want 1 to %d", f.feeds, f.guesses, 1<<20)
+	}
+	if l := f.limits; l.Connections < 0 || l.OfOne < 0 || l.Login <= 0 || l.Calls <= 0 {
+		return cli.Usage("limits must be above 0: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
+			l.Connections, l.OfOne, l.Login, l.Calls)
+	}
+	if f.fileGrace < time.Second || f.fileGrace > time.Hour {
+		return cli.Usage("--file-grace is %v: want 1s to 1h", f.fileGrace)
+	}
+	if f.purgeAfter < minPurgeAfter || f.purgeAfter > maxPurgeAfter {
+		return cli.Usage("--purge-after is %v: want %v to %v, so that what is erased is gone within ten minutes", f.purgeAfter, minPurgeAfter, maxPurgeAfter)
+	}
+	if f.staleFor < 0 {
+		return cli.Usage("--stale-for is %v: want a time above 0", f.staleFor)
+	}
+	if f.warnAfter != 0 && f.warnAfter < time.Second {
+		return cli.Usage("--warn-after is %v: want at least 1s, or 0 for never", f.warnAfter)
+	}
+	for _, address := range []string{f.advertise, f.peer} {
+		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
+			return cli.Usage("%v", err)
+		}
+	}
+	return f.memory.apply(f.data, func() error {
+		f.web.serve = nil
+		return f.web.check()
+	})
+}
+
+// lastingFlags have an effect also if the server is only made.
+var lastingFlags = slices.Concat(setup.AddressFlags, strings.Fields(
+	"data advertise backups backup-every backup-keep domain acme-directory acme-root no-serve token-file"))
+
+// leave remembers the flags for the first start of a server that was made and is not run.
+func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
+	complain := func(text string, err error) { fmt.Fprintf(w, "warning: %s: %v\n", text, err) }
+	if err := f.check(); err != nil { // version 0.2 ignores these flags here
+		complain("no address is remembered", err)
+	} else {
+		f.memory.leave(ctx, complain)
+	}
+	f.flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && !slices.Contains(lastingFlags, flag.Name) {
+			fmt.Fprintf(w, "warning: --%s is never remembered: give it at each start\n", flag.Name)
+		}
+	})
+	if err := f.backups.Check(f.flags); err != nil {
+		return err
+	}
+	return cmp.Or(f.web.domain.Request(f.data), f.backups.Remember(f.data))
+}
+
+func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
+	if f.data == "" {
+		return cli.Fail(cli.ExitUsage, errors.New("serve needs --data DIR"), noDirectoryRemedy())
+	}
+	if err := f.check(); err != nil {
+		return err
+	}
+	if err := f.backups.CheckFolder(f.data); err != nil {
+		return err
+	}
+	logger, err := newLogger(f.log, io.Err)
+	if err != nil {
+		return err
+	}
+	f.memory.probe(ctx, "metrics")
+	stop, err := f.monitoring.start(logger)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	if f.attached {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		go endWith(io.In, cancel) // ends with the process at the latest
+	}
+	var restarts replica.Restarts
+	for tries := 1; ; tries++ {
+		begin := time.Now()
+		err := realnet.Judged(f.live(ctx, io, logger))
+		if missing, ok := errors.AsType[*realnet.MissingAddressError](err); ok {
+			if remedy := f.memory.listenRemedy(); remedy != "" {
+				logger.Error(remedy)
+			}
+			if err := f.addressWait(logger).await(ctx, missing); err != nil || ctx.Err() != nil {
+				return err
+			}
+			continue
+		}
+		pause, again := restarts.Next(err, time.Since(begin))
+		if !again {
+			if replica.EndingOf(err) == replica.TryAgain {
+				err = fmt.Errorf("the disk did not answer after %d starts: %w", tries, err)
+			}
+			return f.memory.explain(cli.ExplainDataError(f.data, err))
+		}
+		if !realnet.AwaitAgain(ctx, f.data, err, pause, logger) {
+			return nil
+		}
+	}
+}
+
+// noDirectoryRemedy names the server that is here, if there is one: a second init would begin another cluster.
+func noDirectoryRemedy() string {
+	if dir, _ := cli.FindServer(); dir != "" {
+		return "there is a server here: " + cli.DirOf(dir).StartCommand()
+	}
+	return "parleyd init makes a directory; parleyd dev runs three servers at once"
+}
+
+// live is one life of the server. When a disk does not answer, or something has run out, there is another.
+func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger) error {
+	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
+	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.Status
+	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
+	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
+	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.serve), true, f.recordPauses
+	cfg.NoSearch = f.noSearch
+	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
+	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
+	cfg.Tuning.FileGrace, cfg.OpenBucket = f.fileGrace, storage.BucketOpener(f.data)
+	if f.diary != "" {
+		d := diary.New(f.diary)
+		defer d.Close()
+		cfg.Diary = d
+	}
+	server, err := open(ctx, cfg)
+	if server == nil {
+		return err
+	}
+	f.memory.keep(ctx, server, logger)
+	if err := f.web.domain.Request(f.data); err != nil {
+		logger.Error("the domain stays as it is", "err", err)
+	}
+	f.monitoring.server.Store(server)
+	defer f.monitoring.server.Store(nil)
+	defer background(func(ctx context.Context) { f.backups.Run(ctx, f.data, server.Settings, logger) })()
+	defer background(func(ctx context.Context) { status.WarnAdministrators(ctx, f.data, server.Addr(), f.warnAfter, logger) })()
+	fmt.Fprintln(io.Out, "Starting server. Listening...")
+	defer announce(ctx, server, f.progress, logger)()
+	return server.Serve(ctx)
+}
+
+// openGrace is how long a server that is told to stop may take until it is open: then it closes in order. A disk that hangs
+// is not waited for, as a server may be killed at any time.
+const openGrace = time.Second
+
+// open opens a server; none and no error: it was told to stop before.
+func open(ctx context.Context, cfg realnet.ServerConfig) (*realnet.Server, error) {
+	var server *realnet.Server
+	opened := make(chan error, 1)
+	go func() { // ends with the process at the latest
+		s, err := realnet.OpenServer(cfg)
+		server = s
+		opened <- err
+	}()
+	select {
+	case err := <-opened:
+		return server, err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-opened:
+		return server, err
+	case <-time.After(openGrace):
+		return nil, nil
+	}
+}
+
+// missing is the line of the log for others that could not be written.
+func (f *serveFlags) missing(lines int) []byte {
+	var b bytes.Buffer
+	if log, err := newLogger(f.log, &b); err == nil {
+		log.Warn("lines are missing here: nobody read the log, or it could not be written", "lines", lines)
+	}
+	return b.Bytes()
+}
+
+func newLogger(kind string, w io.Writer) (*slog.Logger, error) {
+	switch kind {
+	case "text":
+		return slog.New(slog.NewTextHandler(w, nil)), nil
+	case "json":
+		return slog.New(slog.NewJSONHandler(w, nil)), nil
+	}
+	return nil, cli.Usage("--log is %q, want text or json", kind)
+}
+
+// endWith cancels when there is no more to read.
+func endWith(r io.Reader, cancel func()) {
+	_, _ = io.Copy(io.Discard, r)
+	cancel()
+}

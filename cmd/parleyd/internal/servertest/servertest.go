@@ -1,0 +1,83 @@
+// Package servertest has what the tests of several packages of parleyd give to a server: a bucket, a certificate, and an
+// address that is missing. Only tests import it.
+package servertest
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"parley/cmd/internal/bucket"
+)
+
+const (
+	// BucketKey is the access key of the tests' buckets.
+	BucketKey = "PARLEYTESTKEY"
+	// BucketSecret belongs to BucketKey. No output may show it.
+	BucketSecret = "never/Shown+anywhere0123"
+)
+
+// GiveCredentials writes the credentials for a bucket into the server's directory data.
+func GiveCredentials(t testing.TB, data, secret string) {
+	t.Helper()
+	text := "AWS_ACCESS_KEY_ID=" + BucketKey + "\r\nAWS_SECRET_ACCESS_KEY=" + secret + "\r\n"
+	if err := os.WriteFile(filepath.Join(data, bucket.CredentialsFile), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// FakeS3 is a service in memory, with the bucket "chat".
+type FakeS3 struct {
+	URL      string
+	Requests atomic.Int64
+	Refuses  atomic.Value // a text: requests that have it in their method and URL are denied
+}
+
+// NewFakeS3 serves a FakeS3 on loopback until the test ends.
+func NewFakeS3(t testing.TB) *FakeS3 {
+	store, f := s3mem.New(), &FakeS3{}
+	if err := store.CreateBucket("chat"); err != nil {
+		t.Fatal(err)
+	}
+	s3 := gofakes3.New(store).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		f.Requests.Add(1)
+		if text, _ := f.Refuses.Load().(string); text != "" && strings.Contains(r.Method+" "+r.URL.String(), text) {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		s3.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	f.URL = server.URL + "/chat"
+	return f
+}
+
+// ExampleCertificate writes the files cert, key and both, for example.com and the names under it.
+func ExampleCertificate(t *testing.T) (dir string) {
+	server := httptest.NewTLSServer(nil)
+	server.Close()
+	private, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	key, dir := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), t.TempDir()
+	for name, text := range map[string][]byte{"cert": cert, "key": key, "both": append(key, cert...)} {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// MissingAddress is an address for documentation, which no machine has. Tests only try to listen there.
+const MissingAddress = "192.0.2.1"

@@ -1,0 +1,215 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/web"
+	"parley/realnet/wire"
+)
+
+// DomainFlags name a domain and its CA.
+type DomainFlags struct {
+	name, directory, root string
+	command               *chat.SetDomain // set by Check; nil: nothing is asked for
+}
+
+// AddFlags declares --domain and the flags for its CA.
+func (f *DomainFlags) AddFlags(fl *pflag.FlagSet) {
+	fl.StringVar(&f.name, "domain", "", "serve the page at https://`NAME` on all servers, or off. They order certificates from Let's Encrypt, "+
+		"and with this flag you accept the CA's terms")
+	f.addCA(fl)
+}
+
+func (f *DomainFlags) addCA(fl *pflag.FlagSet) {
+	fl.StringVar(&f.directory, "acme-directory", "", "the `URL` of another CA's ACME directory (default: as before, else Let's Encrypt)")
+	fl.StringVar(&f.root, "acme-root", "", "a `FILE` with the root of that URL's own TLS certificate, if the system does not trust it")
+}
+
+// Check refuses bad flags. Call it before the methods that use them.
+func (f *DomainFlags) Check() error {
+	if f.name+f.directory+f.root == "" {
+		return nil
+	}
+	command, err := web.ParseDomain(f.name, f.directory, f.root)
+	if err != nil {
+		return cli.Usage("%v", err)
+	}
+	f.command = &command
+	return nil
+}
+
+// Request leaves the domain in a server's directory, once. That server gives it to the cluster when it begins to serve.
+func (f *DomainFlags) Request(dir string) error {
+	if f.command == nil {
+		return nil
+	}
+	if err := web.RequestDomain(dir, *f.command); err != nil {
+		return fmt.Errorf("keep --domain: %w", err)
+	}
+	f.command = nil
+	return nil
+}
+
+// Found is Request for a directory that was made just now. It says what the operator has to do.
+func (f *DomainFlags) Found(w io.Writer, dir string) error {
+	command := f.command
+	if command == nil || command.Name == "" {
+		return nil
+	}
+	home, err := realnet.LoadHome(dir)
+	if err == nil {
+		err = f.Request(dir)
+	}
+	if err != nil {
+		return cli.ExplainDataError(dir, err)
+	}
+	tellCA(w, command.Name, cmp.Or(command.Directory, chat.LetsEncrypt))
+	tellRecords(w, command.Name, home.Servers())
+	return nil
+}
+
+// AfterCreating adds Found to what makes a founder's directory.
+func (f *DomainFlags) AfterCreating(w io.Writer, create func(string, realnet.Home) error) func(string, realnet.Home) error {
+	return func(dir string, home realnet.Home) error {
+		if err := create(dir, home); err != nil {
+			return err
+		}
+		return f.Found(w, dir)
+	}
+}
+
+func tellCA(w io.Writer, domain, directory string) {
+	fmt.Fprintf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n", domain, directory)
+}
+
+// tellRecords prints the DNS records that the given servers need.
+func tellRecords(w io.Writer, domain string, servers []realnet.Member) {
+	fmt.Fprintln(w, "create these DNS records, and open port 443:")
+	t, private := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), false
+	for _, server := range servers {
+		for _, r := range web.DNSRecords(domain, server) {
+			fmt.Fprintf(t, "  %s\t%s\t%s\n", r.GetName(), r.GetType(), r.GetValue())
+			ip, _ := netip.ParseAddr(r.GetValue())
+			private = private || ip.IsPrivate()
+		}
+	}
+	_ = t.Flush()
+	if private {
+		fmt.Fprintln(w, "if browsers and the CA reach a machine at another address, such as a public one, use that")
+	}
+}
+
+// TellRecordsOfNewServer is for a server that has just joined. If no member answers in time, its status tells the records later.
+func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server realnet.Member, members []string) {
+	keys, _ := realnet.ReadKeys(dir)
+	domain := func(status *wire.StatusReply) (string, bool) { return status.GetDomain().GetName(), status != nil }
+	if name := status.FirstAnswer(ctx, keys, members, 5*time.Second, domain); name != "" {
+		tellRecords(w, name, []realnet.Member{server})
+	}
+}
+
+// firstInviteText is a link if the new cluster in dir is to have a domain.
+func firstInviteText(dir string, in realnet.Invitation) (text string, isLink bool) {
+	if domain := web.RequestedDomain(dir); domain != "" {
+		return in.Link("https://" + domain), true
+	}
+	return in.String(), false
+}
+
+// DomainCommand returns parleyd domain.
+func DomainCommand(io cli.Stdio) *cobra.Command {
+	var data string
+	var f DomainFlags
+	cmd := &cobra.Command{
+		Use:   "domain --data DIR",
+		Short: "Show or change the name under which the cluster serves its page",
+		Long: "domain shows the cluster's domain, its DNS records and its certificates. With a domain, all servers serve the page\n" +
+			"on port 443, and get and renew their certificates by themselves. It needs feature level 7: see parleyd upgrade.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return status.ShowDomain(cmd.Context(), io, data) },
+	}
+	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	set := &cobra.Command{
+		Use: "set NAME", Short: "Turn the domain on, or change it or its CA",
+		Long: "set gives the cluster a domain, without a restart. The servers order certificates from Let's Encrypt, or from the CA\n" +
+			"of --acme-directory. With this command you accept that CA's terms. An earlier name is served until its certificate ends.",
+		Example: "  parleyd domain set chat.example.com --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 || args[0] == "" {
+				return cli.Usage("it is parleyd domain %s", cmd.Use)
+			}
+			f.name = args[0]
+			return f.change(cmd.Context(), io, data)
+		},
+	}
+	f.addCA(set.Flags())
+	cmd.AddCommand(set, &cobra.Command{
+		Use: "off", Short: "Stop serving the domain, and forget its certificates and keys", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			f.name = "off"
+			return f.change(cmd.Context(), io, data)
+		},
+	}, &cobra.Command{
+		Use: "renew", Short: "Order new certificates now", Args: cli.NoArgs,
+		Long: "renew has the servers order all certificates now, with new keys, and ends the pause after a failure. They still keep to\n" +
+			"five validations an hour for each name, and to a pause that the CA has asked for.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := operateDomain(cmd.Context(), data, chat.RenewCertificates{})
+			if err == nil {
+				fmt.Fprintf(io.Out, "the servers order new certificates; this shows the result: %s\n", cli.DirOf(data).Command("parleyd domain"))
+			}
+			return err
+		},
+	})
+	return cmd
+}
+
+func operateDomain(ctx context.Context, data string, cmd chat.Command) error {
+	if data == "" {
+		return cli.Usage("domain needs --data DIR")
+	}
+	err := cli.Operate(ctx, data, cmd)
+	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoDomain {
+		return status.ErrNoDomain
+	}
+	return err
+}
+
+func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) error {
+	if err := f.Check(); err != nil {
+		return err
+	}
+	if err := operateDomain(ctx, data, *f.command); err != nil {
+		return err
+	}
+	if f.command.Name == "" {
+		fmt.Fprintln(io.Out, "the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
+		return nil
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	keys, _ := realnet.ReadKeys(data)
+	directory := status.FirstAnswer(ctx, keys, status.AddressesOf(home), 5*time.Second, func(status *wire.StatusReply) (string, bool) {
+		return status.GetDomain().GetDirectory(), status.GetId() == uint64(home.ID) // this one has applied the command
+	})
+	tellCA(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))
+	tellRecords(io.Out, f.command.Name, home.Servers())
+	fmt.Fprintf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
+	return nil
+}

@@ -1,0 +1,174 @@
+// Package setup has what the commands share that make or configure a server: founding a cluster, tokens for joining, and
+// remembered flags. It also has parleyd domain.
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// DefaultPeers is the default of --peers: three servers on this machine.
+const DefaultPeers = "n1=127.0.0.1:2056,n2=127.0.0.1:3056,n3=127.0.0.1:4056"
+
+// Founder is one of the servers that a cluster begins with, as flags describe it. The first one's birth is new,
+// that of the others comes with its token.
+type Founder struct {
+	Name, Data, Listen string
+	Token              string // of --cluster
+	Cluster            string // of --cluster-name, which the command declares
+	peers              string
+}
+
+// AddFlags declares the flags of a founder.
+func (f *Founder) AddFlags(cmd *cobra.Command) {
+	fl := cmd.Flags()
+	fl.StringVar(&f.Name, "name", "", "the `NAME` of this server: n1, n2, and so on")
+	fl.StringVar(&f.Data, "data", "", "make the server's directory at `DIR` (default parley-data/NAME)")
+	fl.StringVar(&f.Listen, "listen", "", "`host:port` to listen on (default as --peers says)")
+	fl.StringVar(&f.peers, "peers", DefaultPeers, "all servers that found the cluster, as `NAME=HOST:PORT` with commas")
+	fl.StringVar(&f.Token, "cluster", "", "`token` that the first founder has printed; safer is -, which asks for it or reads standard input")
+}
+
+// Founding is what differs from one way to begin a cluster to the next.
+type Founding struct {
+	Command string   // for the others
+	Settled []string // flags that only the first founder has
+	Birth   func([]realnet.Member) (realnet.Birth, error)
+	Create  func(dir string, h realnet.Home) error
+}
+
+// Found makes the directory, and says how to go on.
+func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
+	id, err := realnet.ParseNode(f.Name)
+	if err != nil {
+		return cli.Usage("--name: %v", err)
+	}
+	birth, err := f.birth(cmd, io, how)
+	if err != nil {
+		return err
+	}
+	home := realnet.Home{Birth: birth, ID: id, Listen: f.Listen}
+	if home.Listen == "" {
+		home.Listen = birth.Address(id)
+	}
+	dir := f.Data
+	if dir == "" {
+		dir = filepath.Join("parley-data", f.Name)
+	}
+	if err := how.Create(dir, home); err != nil {
+		return err
+	}
+	if err := realnet.MakeKey(dir); err != nil {
+		return cli.ExplainDataError(dir, err)
+	}
+	fmt.Fprintf(io.Err, "made %s for %s of cluster %s\n", dir, f.Name, birth.Name)
+	if f.Token == "" {
+		if len(birth.Members) == 1 { // scripts may still read the token
+			fmt.Fprintln(io.Err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
+		} else {
+			sameData := cli.Either(f.Data == "", "", " --data DIR")
+			fmt.Fprintf(io.Err, "on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n", how.Command, sameData)
+		}
+		fmt.Fprintln(io.Out, birth.Token())
+		if err := TellFirstInvite(io, dir, &birth); err != nil {
+			return err
+		}
+	}
+	WarnOfAddress(cmd.Context(), io.Err, birth.Address(id), home.Listen)
+	fmt.Fprintf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
+	return nil
+}
+
+// birth is the token's, or a new one.
+func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b realnet.Birth, err error) {
+	if f.Token == "" {
+		members, err := ParsePeers(f.peers)
+		if err != nil {
+			return b, err
+		}
+		return how.Birth(members)
+	}
+	for _, name := range append([]string{"peers", "cluster-name"}, how.Settled...) {
+		if cmd.Flags().Changed(name) {
+			return b, cli.Usage("--%s is in the token already; only the first founder says it", name)
+		}
+	}
+	return birthOfToken(f.Token, io)
+}
+
+// birthOfToken reads a founder's token.
+func birthOfToken(token string, io cli.Stdio) (realnet.Birth, error) {
+	token, err := cli.ReadToken(token, io)
+	if err != nil {
+		return realnet.Birth{}, err
+	}
+	b, err := realnet.ParseToken(token)
+	if err != nil {
+		return b, cli.Fail(cli.ExitUsage, err, "it is the one line that the first founder's init printed")
+	}
+	return b, nil
+}
+
+// ParsePeers reads the value of --peers.
+func ParsePeers(text string) ([]realnet.Member, error) {
+	var members []realnet.Member
+	for _, part := range strings.Split(text, ",") {
+		name, address, ok := strings.Cut(strings.TrimSpace(part), "=")
+		if !ok {
+			return nil, cli.Usage("--peers: %q is not NAME=HOST:PORT", part)
+		}
+		id, err := realnet.ParseNode(name)
+		if err == nil {
+			err = realnet.CheckAdvertised(address)
+		}
+		if err != nil {
+			return nil, cli.Usage("--peers: %v", err)
+		}
+		members = append(members, realnet.Member{ID: id, Address: address})
+	}
+	return members, nil
+}
+
+// TellFirstInvite says how people get into a cluster that was founded just now.
+func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
+	keys, err := realnet.ReadKeys(dir)
+	if err != nil {
+		return err
+	}
+	code, what := birth.FirstInvite(), "people run  parley join  and paste this invite"
+	switch {
+	case code != nil:
+		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator", chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
+	case birth.Backup != "":
+		what = "to log in on another device, people run  parley join --login  and paste this"
+	case birth.Settings.ClosedRegistration:
+		return nil
+	}
+	text, isLink := firstInviteText(dir, keys.Invitation(code))
+	if isLink {
+		what = strings.Replace(what, "people run  parley join  and paste this invite", "people open this link in a browser", 1)
+	}
+	fmt.Fprintf(io.Err, "%s:\n  %s\n", what, text)
+	return nil
+}
+
+// ExplainNotMade says why a server's directory was not made, with a hint of its own if there is data.
+func ExplainNotMade(dir string, err error, exists string) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, new(*cli.Error)):
+		return err
+	case errors.Is(err, realnet.ErrExists):
+		return cli.Misconfigured(err, exists)
+	}
+	return cli.ExplainDataError(dir, fmt.Errorf("make %s: %w", dir, err))
+}

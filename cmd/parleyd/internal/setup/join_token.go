@@ -1,0 +1,81 @@
+package setup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+)
+
+// Servers without a terminal pass the token for joining in a file. They may all start at once.
+
+// tokenFileWithin is how long join waits for the first server to write the file.
+const tokenFileWithin = 30 * time.Second
+
+// HasToken reports whether a token's file is there, and not empty.
+func HasToken(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && info.Mode().IsRegular() && info.Size() > 0
+}
+
+// WriteToken replaces a file with one that only its owner may read.
+func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
+	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
+		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file), "name another --token-file")
+	}
+	if err := replaceFile(file, fmt.Appendln(nil, token)); err != nil {
+		return cli.Misconfigured(fmt.Errorf("write the token to %s: %w", file, err), "name a --token-file in a directory that this user may write to")
+	}
+	fmt.Fprintf(io.Err, "wrote a token for new servers to %s. It is a secret, and good for an hour\n", file)
+	return nil
+}
+
+// AwaitToken reads a token's file as soon as it is there.
+func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) {
+	const remedy = "parleyd init --token-file FILE writes one, and so does parleyd invite server --token-file FILE on any server"
+	ctx, stop := context.WithTimeout(ctx, tokenFileWithin)
+	defer stop()
+	for first := true; ; first = false {
+		text, err := os.ReadFile(file)
+		_, noFolder := os.Stat(filepath.Dir(file))
+		switch {
+		case len(text) > 0:
+			return cli.ReadToken("-", cli.Stdio{In: bytes.NewReader(text), Out: io.Out, Err: io.Err})
+		case err != nil && (noFolder != nil || !errors.Is(err, fs.ErrNotExist)):
+			return "", cli.Misconfigured(fmt.Errorf("read the token: %w", err), "name a --token-file that this user may read: "+remedy)
+		case first:
+			fmt.Fprintf(io.Err, "waiting up to %v for a token in %s\n", tokenFileWithin, file)
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return "", cli.Fail(cli.ExitNobody, fmt.Errorf("there is no token in %s", file), remedy)
+		}
+	}
+}
+
+// TellToken expects the new server to be installed as the one in dir is.
+func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.JoinToken) {
+	join := "parleyd join --data DIR"
+	if dir.Service && !OnlyLoopback(token) {
+		join = cli.AsService + "parleyd join --no-serve --data " + cli.ServiceData
+	}
+	fmt.Fprintf(io.Err, "within an hour, run  %s  on %s and paste this token, which is a secret:\n", join, where)
+	fmt.Fprintln(io.Out, token)
+}
+
+// LoopbackRemedy is for a token that only this machine can use.
+const LoopbackRemedy = "for other machines, start the servers once with --advertise HOST:PORT, and make a new token"
+
+// OnlyLoopback reports whether all addresses in a token are loopback addresses.
+func OnlyLoopback(token realnet.JoinToken) bool {
+	return !slices.ContainsFunc(token.Servers, func(address string) bool { return !realnet.MeansLoopback(address) })
+}

@@ -1,0 +1,219 @@
+package slack
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/internal/slackexport"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/storage"
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/progress"
+)
+
+// export is one run of parleyd export. docs/operating/export.md describes it.
+type export struct {
+	file, data, scratch string
+	private, asJSON     bool
+
+	result  exportResult
+	leftOut int // private conversations
+}
+
+// exportResult is what --json prints.
+type exportResult struct {
+	V        int    `json:"v"`
+	File     string `json:"file"`
+	Position uint64 `json:"position"`
+	slackexport.Summary
+}
+
+// ExportCommand returns parleyd export.
+func ExportCommand(io cli.Stdio) *cobra.Command {
+	var e export
+	cmd := &cobra.Command{
+		Use:   "export FILE",
+		Short: "Write people, rooms, messages and files as a zip in the format of Slack's exports",
+		Long: "export writes a zip that parleyd import slack and the importers of other chats read. It has the accounts, and the\n" +
+			"public rooms with their threads, reactions, pins and files, as they are at one position. --private adds private\n" +
+			"rooms, groups and direct conversations. It has no passwords or tokens, and nothing that was erased or taken back.\n\n" +
+			"The export goes into the record of actions before it is written, so the server in DIR must run and reach a majority.\n" +
+			"People can chat meanwhile. FILE is never written over; - is standard output.\n\n" +
+			"If a file cannot be fetched and is not known to be lost, export goes on without it, lists it, and exits with 1.",
+		Example: "  parleyd export team.zip\n  parleyd export everything.zip --private",
+		Args:    cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			e.file = args[0]
+			return e.run(cmd.Context(), io)
+		},
+	}
+	cmd.Flags().StringVar(&e.data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&e.private, "private", false, "also private rooms, groups and direct conversations")
+	cmd.Flags().BoolVar(&e.asJSON, "json", false, "print the summary as one JSON object")
+	storage.ScratchFlag(cmd, &e.scratch, "beside FILE")
+	return cmd
+}
+
+func (e *export) run(ctx context.Context, io cli.Stdio) error {
+	if e.data == "" {
+		return cli.Usage("export needs --data DIR")
+	}
+	beside, err := e.checkTarget(io)
+	if err != nil {
+		return err
+	}
+	if _, err := cli.ReadSettings(ctx, e.data); err != nil { // it fails at once where a snapshot would wait: no server, or no majority
+		return err
+	}
+	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
+	err = storage.InScratch(ctx, "choose another place for the export", []string{beside}, func(own string) error {
+		draft := filepath.Join(own, "export.zip")
+		err := storage.InScratch(ctx, storage.ScratchRemedy, []string{cmp.Or(e.scratch, own)}, func(scratch string) error { return e.write(ctx, draft, scratch) })
+		if err != nil {
+			return e.explain(err, beside)
+		}
+		return e.publish(ctx, io, draft)
+	})
+	if err != nil {
+		return err
+	}
+	return e.report(io)
+}
+
+// checkTarget refuses before any work what could not be written, and gives the directory for the draft.
+func (e *export) checkTarget(io cli.Stdio) (string, error) {
+	if e.file != "-" {
+		if _, err := os.Lstat(e.file); err == nil {
+			return "", e.exists()
+		}
+		return storage.FolderFor(e.file)
+	}
+	if e.asJSON {
+		return "", cli.Usage("FILE - and --json both need standard output: give one")
+	}
+	if out, is := io.Out.(*os.File); is && term.IsTerminal(int(out.Fd())) {
+		return "", cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the export"), "name a file, or use a pipe. With ssh, leave out -t")
+	}
+	return storage.TempDir(e.scratch), nil
+}
+
+func (e *export) exists() error {
+	return cli.Misconfigured(fmt.Errorf("%s exists", e.file), "exports are never written over; choose another name")
+}
+
+// write takes a snapshot, records the export, and writes it to draft.
+func (e *export) write(ctx context.Context, draft, scratch string) error {
+	rows, err := takeExportRows(ctx, e.data, scratch)
+	if err != nil {
+		return err
+	}
+	defer rows.close()
+	if level := rows.state.Level(); level < chat.Teams {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was exported: an export goes into the record of actions, which needs feature level %d, and the cluster has %d", chat.Teams, level),
+			"once all servers run this version: "+cli.DirOf(e.data).Command("parleyd upgrade"))
+	}
+	from, messages, leftOut := rows.source(ctx, e.private)
+	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return e.fetch(ctx, f, to) }
+	if err := cli.Operate(ctx, e.data, chat.RecordExport{Private: e.private, Conversations: uint64(len(from.Conversations))}); err != nil {
+		return err
+	}
+	e.result, e.leftOut = exportResult{V: 1, File: e.file, Position: rows.position}, leftOut
+	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
+	return storage.WriteSynced(draft, func(w io.Writer) (err error) {
+		e.result.Summary, err = slackexport.Write(ctx, w, scratch, from)
+		return err
+	})
+}
+
+// fetch gets a file through the server, which asks the others or the bucket if it has no good copy. Nothing keeps a file from
+// being erased meanwhile: then it is missing.
+func (e *export) fetch(ctx context.Context, f chat.File, to io.Writer) (missing string, _ error) {
+	r, err := realnet.DownloadFile(ctx, e.data, f)
+	if err == nil {
+		defer r.Close()
+		buffer := bufio.NewWriterSize(to, 64<<10)
+		_, err = io.Copy(buffer, r)
+		if unwritten := buffer.Flush(); unwritten != nil { // it keeps the first error of a write
+			return "", unwritten
+		}
+	}
+	if err == nil || ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	if refused, is := errors.AsType[*realnet.RefusedError](err); is && slackexport.Gone(refused.Code) != "" {
+		return slackexport.Gone(refused.Code), nil
+	}
+	if _, gone := cli.ReadSettings(ctx, e.data); gone != nil { // all other files would be missing too
+		return "", gone
+	}
+	return cli.OneLine(err.Error()), nil
+}
+
+func (e *export) explain(err error, beside string) error {
+	if errors.As(err, new(*cli.Error)) {
+		return err
+	}
+	if realnet.DiskFull(err) {
+		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the export in %s: %w", cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
+			"it needs room for the files, and for temporary data of about "+cli.Size(2*storage.DirSize(filepath.Join(e.data, "store"))).Rounded()+"; "+storage.ScratchRemedy)
+	}
+	return fmt.Errorf("no export was written: %w", err)
+}
+
+func (e *export) publish(ctx context.Context, io cli.Stdio, draft string) error {
+	if e.file != "-" {
+		err := storage.Publish(draft, e.file)
+		if errors.Is(err, fs.ErrExist) {
+			return e.exists()
+		}
+		return err
+	}
+	f, err := os.Open(draft)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := storage.CopyUntil(ctx, io.Out, f); err != nil {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("write the export to standard output: %w", err), "what was written is not a whole export: delete it")
+	}
+	return nil
+}
+
+// report prints the summary. It fails if the export lacks a file that somebody may expect in it.
+func (e *export) report(io cli.Stdio) error {
+	switch {
+	case e.asJSON:
+		if err := json.NewEncoder(io.Out).Encode(e.result); err != nil {
+			return err
+		}
+	case e.file == "-":
+		fmt.Fprintf(io.Err, "exported position %d to standard output: %v\n", e.result.Position, e.result.Summary)
+	default:
+		fmt.Fprintf(io.Out, "exported position %d to %s: %v\n", e.result.Position, shell.Path(e.file), e.result.Summary)
+	}
+	if e.leftOut > 0 {
+		fmt.Fprintf(io.Err, "left out %d private %s; --private adds private rooms, groups and direct conversations\n",
+			e.leftOut, cli.Either(e.leftOut == 1, "conversation", "conversations"))
+	}
+	for _, f := range e.result.Missing {
+		fmt.Fprintln(io.Err, f)
+	}
+	if n := e.result.Unexpected(); n > 0 {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the export was written, but it lacks %s", cli.CountOfFiles(int64(n))),
+			"it has all else. Start the servers that are down, and make another. parleyd files shows who has each file")
+	}
+	return nil
+}

@@ -1,0 +1,177 @@
+package slack
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"parley/cmd/internal/slackexport"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/cmd/parleyd/internal/storage"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/core/session"
+	"parley/realnet"
+	"parley/realnet/progress"
+	"parley/realnet/sqlite"
+)
+
+// exportRows is a private copy of a cluster's rows at one position. An export may take hours, and a read of the server's own store
+// for so long would hold up its checkpoints and purges.
+type exportRows struct {
+	cluster  string
+	position uint64
+	state    *chat.State
+	store    *sqlite.Store
+}
+
+// takeExportRows has the server in data send a snapshot, and makes a store of it in scratch.
+func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, error) {
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return nil, cli.ExplainDataError(data, err)
+	}
+	f, err := os.OpenFile(filepath.Join(scratch, "snapshot"), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(scratch, "store")
+	snapshot, err := receiveSnapshot(ctx, data, f)
+	if err == nil {
+		end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
+		err = realnet.RestoreStore(dir, home, snapshot, func(offset uint64, n int) ([]byte, error) {
+			piece := make([]byte, n)
+			_, err := storage.Interruptible(ctx, f).ReadAt(piece, int64(offset))
+			return piece, err
+		})
+		end()
+	}
+	if err := errors.Join(err, f.Close(), os.Remove(f.Name())); err != nil {
+		return nil, err
+	}
+	rows := &exportRows{cluster: hex.EncodeToString(home.Cluster[:]), position: uint64(snapshot.Mark.Index), state: chat.New(chat.Settings{})}
+	if rows.store, err = sqlite.OpenWithProgress(ctx, dir, sqlite.Identity{}, replica.Catalogue()); err != nil {
+		return nil, err
+	}
+	found, err := rows.store.Recover()
+	if err == nil {
+		err = rows.state.Load(slices.DeleteFunc(found.Hot, func(r row.Row) bool { return slices.Contains(session.Tables(), r.Table) }))
+	}
+	if err != nil {
+		rows.close()
+		return nil, fmt.Errorf("load the snapshot: %w", err)
+	}
+	return rows, nil
+}
+
+// receiveSnapshot copies the snapshot as fast as it comes, so that the server can let go of it.
+func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot replica.Snapshot, _ error) {
+	defer storage.ShowSnapshotProgress(ctx, data, filepath.Join(data, "store"))()
+	ctx, cancel := context.WithTimeout(ctx, status.BackupLimit)
+	defer cancel()
+	err := realnet.TakeBackup(ctx, data, func(s replica.Snapshot, from io.Reader) error {
+		snapshot = s
+		_, err := io.Copy(to, from)
+		return err
+	})
+	if realnet.DiskFull(err) {
+		return snapshot, err
+	}
+	return snapshot, cli.ExplainCallError(data, err)
+}
+
+func (r *exportRows) close() { _ = r.store.Close() } // it was only read
+
+var exportedKinds = map[chat.ImportRole]slackexport.Kind{
+	chat.AsMember: slackexport.Member, chat.AsGuest: slackexport.Guest, chat.AsBot: slackexport.Bot,
+	chat.AsDeleted: slackexport.Deleted, chat.AsLabel: slackexport.Label,
+}
+
+// source describes all but the bytes of files. It also counts the messages, and the conversations that it leaves out.
+func (r *exportRows) source(ctx context.Context, private bool) (from slackexport.Source, messages int64, leftOut int) {
+	all := r.state.Exportable()
+	accounts, spans := map[chat.UID]slackexport.Account{}, map[chat.ConversationID][2]uint64{}
+	for _, a := range all.Accounts {
+		accounts[a.UID] = slackexport.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName, Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
+		if a.Role.Lives() {
+			from.Living = append(from.Living, a.UID)
+		}
+	}
+	for _, c := range all.Conversations {
+		if c.Private && !private {
+			leftOut++
+			continue
+		}
+		if c.Group && c.Archived {
+			c.Members = r.withoutOutsiders(&c)
+		}
+		from.Conversations = append(from.Conversations, slackexport.Conversation{
+			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived, Members: c.Members, Owners: c.Owners})
+		spans[c.ID], messages = [2]uint64{c.First, c.Last}, messages+int64(c.Last+1-c.First)
+	}
+	from.Cluster = r.cluster
+	from.Account = func(uid chat.UID) slackexport.Account { return accounts[uid] }
+	from.Messages = func(c *slackexport.Conversation) iter.Seq2[slackexport.Message, error] {
+		return r.messages(ctx, c.ID, spans[c.ID][0], spans[c.ID][1])
+	}
+	return from, messages, leftOut
+}
+
+// withoutOutsiders gives the people in an archived group's name, but for those who live and are no members of it. An importer
+// would let them read the group.
+func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation) []chat.UID {
+	return slices.DeleteFunc(group.Members, func(uid chat.UID) bool {
+		_, deleted := r.state.Name(uid)
+		return !deleted && !slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool { return s.Conversation == group.ID })
+	})
+}
+
+func exportedType(c *chat.ExportedConversation) slackexport.Type {
+	switch {
+	case !c.Private:
+		return slackexport.PublicRoom
+	case c.Group:
+		return slackexport.Group
+	case c.Name == "":
+		return slackexport.Direct
+	}
+	return slackexport.PrivateRoom
+}
+
+// exportPage is how many messages are in memory at once.
+const exportPage = 256
+
+func (r *exportRows) messages(ctx context.Context, id chat.ConversationID, first, last uint64) iter.Seq2[slackexport.Message, error] {
+	return func(yield func(slackexport.Message, error) bool) {
+		for from := first; from <= last; from += exportPage {
+			page, err := r.state.ReadMessages(id, from, min(from+exportPage-1, last), r.fetch)
+			if err != nil {
+				yield(slackexport.Message{}, err)
+				return
+			}
+			for i := range page {
+				m := slackexport.MessageOf(&page[i].Message)
+				m.Pinned, m.PinnedBy = page[i].PinnedBy != 0, page[i].PinnedBy
+				for _, reaction := range page[i].Reactions {
+					m.Reactions = append(m.Reactions, slackexport.Reaction{Emoji: reaction.Emoji, By: reaction.By})
+				}
+				if progress.From(ctx).Add(1); !yield(m, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (r *exportRows) fetch(ranges []row.Range) ([]row.Row, error) {
+	rows, err := r.store.Rows(ranges)
+	return slices.Concat(rows.Sets...), err
+}

@@ -1,0 +1,242 @@
+// Package slack has parleyd import and export, which read and write the format of Slack's exports.
+package slack
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/cmd/internal/slackimport"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/progress"
+	"parley/realnet/trust"
+)
+
+type importFlags struct {
+	io                                cli.Stdio
+	data, match                       string
+	dryRun, json, download, noInvites bool
+}
+
+// ImportCommand returns parleyd import.
+func ImportCommand(io cli.Stdio) *cobra.Command {
+	f := &importFlags{io: io}
+	from := &cobra.Command{
+		Use: "import", Short: "Bring people and their history from another chat", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	slack := &cobra.Command{
+		Use: "slack EXPORT --data DIR", Short: "Import an export of Slack or of Parley, from a zip or a folder",
+		Long: "slack imports people, channels, private and group conversations, threads, reactions, pins and files, with their\n" +
+			"authors and dates, through any server that runs. It checks the whole export first. People can chat meanwhile.\n\n" +
+			"It ends with a summary, and a personal invite for each new account. If it is interrupted, give the same command\n" +
+			"again: nothing is doubled. See docs/operating/import.md.",
+		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 || f.data == "" && !f.dryRun {
+				return cli.Usage("it is parleyd import %s", cmd.Use)
+			}
+			return f.run(cmd.Context(), args[0])
+		},
+	}
+	from.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	flags := slack.Flags()
+	flags.BoolVar(&f.dryRun, "dry-run", false, "say what would happen, and change nothing")
+	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	flags.StringVar(&f.match, "match", "", "`FILE` of people who have an account already; a line has their id, name or email in Slack, and the account's name")
+	flags.BoolVar(&f.download, "download-files", false, "fetch the files that the export only links to, from Slack's hosts")
+	flags.BoolVar(&f.noInvites, "no-invites", false, "make no personal invites, so that those of an earlier run stay good")
+	from.AddCommand(slack)
+	return from
+}
+
+// importResult is the JSON of the command.
+type importResult struct {
+	V      int  `json:"v"`
+	DryRun bool `json:"dry_run"`
+	*slackimport.Report
+	Invites []personalInvite `json:"invites"`
+}
+
+type personalInvite struct {
+	Name        string `json:"name"`
+	Email       string `json:"email,omitempty"`
+	Link        string `json:"link"`
+	ExpiresInMs int64  `json:"expires_in_ms"`
+}
+
+func (f *importFlags) run(ctx context.Context, path string) error {
+	// Most of the heap is an index without pointers, which costs the collector little. By default the heap would grow to twice that.
+	defer debug.SetGCPercent(debug.SetGCPercent(50))
+	options, err := f.options()
+	if err != nil {
+		return err
+	}
+	if progress.From(ctx) == nil && !f.dryRun {
+		options.Progress = f.logProgress()
+	}
+	archive, err := slackarchive.Open(path)
+	if err != nil {
+		return refuseExport(ctx, path, err)
+	}
+	defer archive.Close()
+	cluster, site, err := f.connect(ctx)
+	if err != nil {
+		return err
+	}
+	if cluster != nil {
+		defer cluster.Close()
+	}
+	export, err := slackimport.Read(ctx, archive)
+	if err != nil {
+		return refuseExport(ctx, path, err)
+	}
+	result := importResult{V: 1, DryRun: f.dryRun, Invites: []personalInvite{}}
+	if f.dryRun {
+		result.Report, err = export.DryRun(ctx, site, options)
+	} else if result.Report, err = export.Import(ctx, cluster, options); err == nil && !f.noInvites {
+		result.Invites, err = f.invite(ctx, cluster, result.Accounts)
+	}
+	switch {
+	case err != nil:
+		return f.explain(ctx, err)
+	case f.json:
+		return json.NewEncoder(f.io.Out).Encode(result)
+	}
+	return result.print(f.io.Out, site.OpenAuth)
+}
+
+func (f *importFlags) options() (o slackimport.Options, err error) {
+	o.Erased = f.allErased
+	if f.download {
+		o.Download = http.DefaultTransport
+	}
+	if f.match == "" {
+		return o, nil
+	}
+	file, err := os.Open(f.match)
+	if err != nil {
+		return o, cli.Usage("read the matches: %w", err)
+	}
+	defer file.Close()
+	if o.Matches, err = slackimport.ReadMatches(file); err != nil {
+		return o, cli.Fail(cli.ExitUsage, fmt.Errorf("read the matches in %s: %w", f.match, err), importHint(err))
+	}
+	return o, nil
+}
+
+// allErased says that no deleted account of that name is left to erase. The cluster does not tell more of an account that is gone.
+func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) {
+	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	_, err := realnet.PreviewErasure(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true})
+	if cli.RefusalOf(err) == chat.NoSuchUser {
+		return true, nil
+	}
+	return false, err
+}
+
+// logProgress is for a log or a pipe, which has no line that could show progress.
+func (f *importFlags) logProgress() func(done, total int) {
+	last := time.Now()
+	return func(done, total int) {
+		if time.Since(last) >= 10*time.Second {
+			last = time.Now()
+			fmt.Fprintf(f.io.Err, "parleyd: importing messages: %d of %d\n", done, total)
+		}
+	}
+}
+
+// connect finds out at once whether the cluster can take an import. A dry run needs no cluster, and then plans for a new one.
+func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, site chat.ImportSite, err error) {
+	if f.data == "" {
+		fmt.Fprintln(f.io.Err, "parleyd: no server was found, so this is the plan for a new cluster. --data DIR names one")
+		return nil, chat.New(chat.DefaultSettings()).ImportSite(), nil
+	}
+	asking, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	if cluster, err = realnet.OpenImport(asking, f.data); err != nil {
+		return nil, site, cli.ExplainCallError(f.data, err)
+	}
+	if site, err = cluster.Site(asking); err != nil {
+		_ = cluster.Close() // the first error says more
+		return nil, site, cli.ExplainCallError(f.data, err)
+	}
+	return cluster, site, nil
+}
+
+func refuseExport(ctx context.Context, path string, err error) error {
+	if ctx.Err() != nil {
+		return errors.New("interrupted: nothing was imported")
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("read the export %s: %w. Nothing was imported", path, err), importHint(err))
+}
+
+func importHint(err error) string {
+	if fault, ok := errors.AsType[*slackarchive.Error](err); ok {
+		return fault.Hint
+	}
+	return ""
+}
+
+const importGoesOn = "the same command goes on from here, and doubles nothing"
+
+func (f *importFlags) explain(ctx context.Context, err error) error {
+	refused, isRefusal := errors.AsType[*realnet.RefusedError](err)
+	switch {
+	case ctx.Err() != nil:
+		return cli.Fail(cli.ExitNo, errors.New("interrupted"), importGoesOn)
+	case importHint(err) != "":
+		return cli.Fail(cli.ExitNo, err, importHint(err))
+	case !isRefusal:
+		return cli.ExplainCallError(f.data, err)
+	case refused.Code == chat.Quota || refused.Code == chat.RoomFull || refused.Code == chat.TooManyRooms || refused.Code == chat.TooLarge:
+		return cli.Fail(cli.ExitNo, err, "parleyd set shows and raises the limits. Then "+importGoesOn)
+	}
+	return cli.Fail(cli.ExitNo, err, "parleyd status shows all servers; "+importGoesOn)
+}
+
+// invite gives each account that waits for its person a new link, which ends the one before.
+func (f *importFlags) invite(ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account) ([]personalInvite, error) {
+	keys, err := realnet.ReadKeys(f.data)
+	if err != nil {
+		return nil, err
+	}
+	servers := keys.Invitation(nil)
+	page := status.AnyPage(ctx, keys, servers.Servers[:len(servers.Keys)], "https://", 5*time.Second)
+	line, life, invites := progress.From(ctx), time.Duration(chat.MaxClaimLifeNs), []personalInvite{}
+	defer line.Start("making invites", int64(len(accounts)), progress.Items)()
+	for _, a := range accounts {
+		if line.Add(1); !a.Unclaimed {
+			continue
+		}
+		code, create := trust.NewReset(a.Name, life)
+		asking, stop := context.WithTimeout(ctx, time.Minute)
+		did, err := cluster.Operate(asking, create)
+		switch stop(); {
+		case did.Code == chat.BadReset || did.Code == chat.NoSuchUser || did.Code == chat.Suspended: // claimed, deleted or suspended just now
+		case err != nil:
+			return nil, fmt.Errorf("make the invite for %s: %w", a.Name, err)
+		default:
+			link := trust.ResetLink{Invitation: keys.Invitation(code), Name: a.Name}.Text(page)
+			if strings.HasPrefix(link, "https://") {
+				link += "/welcome" // the page then greets the person, who has no password to reset
+			}
+			invites = append(invites, personalInvite{a.Name, a.Email, link, life.Milliseconds()})
+		}
+	}
+	return invites, nil
+}

@@ -1,0 +1,117 @@
+package slack
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/internal/slackimport"
+)
+
+// print writes the report of an import for people. What matters most comes last: the balance, and the invites.
+func (r importResult) print(to io.Writer, openAuth bool) error {
+	w := bufio.NewWriter(to)
+	if r.DryRun {
+		fmt.Fprintln(w, "A dry run: nothing was changed. An import would do the following.")
+		fmt.Fprintln(w)
+	}
+	rows := [][]string{{"CONVERSATION", "KIND", "MESSAGES"}}
+	for _, c := range r.Conversations {
+		if c.Archived {
+			c.Kind += ", archived"
+		}
+		rows = append(rows, []string{c.Name, c.Kind, fmt.Sprint(c.Messages)})
+	}
+	fmt.Fprintf(w, "%s\n\n", strings.Join(overview.Table(rows), "\n"))
+	if len(r.Adaptations) > 0 {
+		fmt.Fprintln(w, "Adapted:")
+		for _, a := range r.Adaptations {
+			fmt.Fprintln(w, " ", a.Text)
+		}
+		fmt.Fprintln(w)
+	}
+	r.printAccounts(w)
+	r.printFiles(w)
+	fmt.Fprintf(w, "\nBalance: %d read = %d imported + %d skipped\n", r.Read, r.Imported, r.Skipped)
+	for _, reason := range slices.Sorted(maps.Keys(r.Reasons)) {
+		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], reason.Words())
+	}
+	if r.Already > 0 {
+		fmt.Fprintf(w, "Of the imported ones, %d were there already, from an earlier run.\n", r.Already)
+	}
+	r.printInvites(w, openAuth)
+	return w.Flush()
+}
+
+type counted struct {
+	n     int
+	words string
+}
+
+// listCounts gives "2 members, 1 guest", without those that are 0.
+func listCounts(counts ...counted) string {
+	var parts []string
+	for _, c := range counts {
+		if c.n > 0 {
+			parts = append(parts, fmt.Sprint(c.n, " ", c.words))
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
+}
+
+func (r importResult) printAccounts(w io.Writer) {
+	roles, existing := map[string]int{}, 0
+	var admins []string
+	for _, a := range r.Accounts {
+		if a.Existing {
+			existing++
+		} else if roles[a.Role]++; a.Admin && a.Role == "member" {
+			admins = append(admins, a.Name)
+		}
+	}
+	noun := func(role string) counted {
+		_, words, _ := strings.Cut(overview.Count(roles[role], role), " ")
+		return counted{roles[role], words}
+	}
+	programs := noun("program")
+	programs.words += " without an account"
+	fmt.Fprintln(w, "Accounts:", listCounts(noun("member"), noun("guest"), noun("bot"), counted{existing, "matched"}, counted{roles["deleted"], "deleted"}, programs))
+	if len(admins) > 0 {
+		fmt.Fprintf(w, "  Administrators of the export become members: %s. To change that: parleyd user role NAME admin\n", strings.Join(admins, ", "))
+	}
+}
+
+func (r importResult) printFiles(w io.Writer) {
+	f := r.Files
+	fmt.Fprintln(w, "Files:", listCounts(counted{f.Imported, "imported"}, counted{f.AtSlack, "left at Slack"}, counted{f.External, "kept as links to other services"},
+		counted{f.Unavailable, "not available"}, counted{f.Earlier, "in messages of an earlier run"}))
+	switch {
+	case f.AtSlack > 0 && r.DryRun:
+		fmt.Fprintln(w, "  Messages keep only the names of files at Slack, unless you add --download-files. A later run cannot add them.")
+	case f.AtSlack+f.Unavailable > 0:
+		fmt.Fprintln(w, "  Messages keep the names of the files that are not imported.")
+	}
+}
+
+func (r importResult) printInvites(w io.Writer, openAuth bool) {
+	waiting := len(slices.DeleteFunc(slices.Clone(r.Accounts), func(a slackimport.Account) bool { return !a.Unclaimed }))
+	switch {
+	case openAuth:
+		fmt.Fprintln(w, "\nThis cluster has no passwords, so people need no invites: they log in with their names.")
+	case r.DryRun && waiting > 0:
+		fmt.Fprintf(w, "\nIt would end with %s.\n", overview.Count(waiting, "personal invite"))
+	case len(r.Invites) > 0:
+		fmt.Fprintln(w, "\nPersonal invites. Send each person only their own: whoever has it takes the account. It works once, within 30 days,")
+		fmt.Fprintln(w, "in a browser or with parley join. Invites of an earlier run have ended.")
+		var rows [][]string
+		for _, in := range r.Invites {
+			rows = append(rows, []string{in.Name, cmp.Or(in.Email, "-"), in.Link})
+		}
+		fmt.Fprintln(w, strings.Join(overview.Table(rows), "\n"))
+	}
+}

@@ -1,0 +1,57 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+)
+
+// BackupLimit is how long a server may take to send a backup.
+const BackupLimit = 10 * time.Minute
+
+// backupView is what parleyd status has of a schedule.
+type backupView struct {
+	EveryMs int64    `json:"every_ms"`
+	AgeMs   int64    `json:"age_ms"` // of the last good backup; -1: there is none
+	Error   string   `json:"error,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
+}
+
+func (m *MemberView) backupProblems() []string {
+	switch b := m.Backups; {
+	case b == nil:
+	case b.Error != "":
+		return []string{"backups of " + m.ID + ": " + b.Error}
+	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupLimit.Milliseconds(): // as in the alert ParleyBackupMissing
+		return []string{"the backup of " + m.ID + " is overdue: does its disk hang?"}
+	}
+	return nil
+}
+
+// printBackups also tells when the only server with a schedule was replaced, or the cluster was restored.
+func (v *View) printBackups(w io.Writer) {
+	for _, m := range v.Members {
+		m.printBackup(w)
+	}
+	if !slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.Backups != nil }) {
+		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n", cli.Either(v.Up < v.Size, "that is up ", ""))
+	}
+}
+
+func (m *MemberView) printBackup(w io.Writer) {
+	b := m.Backups
+	switch {
+	case b == nil:
+		return
+	case b.AgeMs < 0:
+		fmt.Fprintf(w, "%s has no good backup\n", m.ID)
+	default:
+		fmt.Fprintf(w, "the last good backup of %s is %v old\n", m.ID, (time.Duration(b.AgeMs) * time.Millisecond).Round(time.Second))
+	}
+	for _, note := range b.Notes {
+		fmt.Fprintf(w, "backups of %s: %s\n", m.ID, note)
+	}
+}

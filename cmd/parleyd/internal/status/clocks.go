@@ -1,0 +1,88 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/raft"
+	"parley/realnet"
+)
+
+// The order of messages does not depend on clocks. Their dates do, as does the end of a server's token.
+const (
+	clockShownMs = 1000   // status tells of a difference from here on
+	clockWrongMs = 10_000 // and from here on, between servers, it is a problem
+)
+
+// clockOffset is how far a server's clock is ahead of this machine's. The server has read it at some moment of a round trip, so only
+// bounds are known. They are not Durations: a wrong clock may be centuries off.
+type clockOffset struct {
+	known           bool // servers of 0.1 and 0.2 do not tell their clock
+	leastMs, mostMs int64
+}
+
+func offsetOf(dateMs int64, sent time.Time, roundTrip time.Duration) clockOffset {
+	most := dateMs - sent.UnixMilli()
+	return clockOffset{dateMs != 0, most - roundTrip.Milliseconds() - 1, most + 1}
+}
+
+// aheadOf is the part of the difference between two clocks that the round trips cannot explain. It is negative if c is behind.
+func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
+	if !c.known || !other.known {
+		return 0
+	}
+	return max(c.leastMs-other.mostMs, 0) + min(c.mostMs-other.leastMs, 0)
+}
+
+// ownClock is that of the machine on which status runs.
+var ownClock = clockOffset{known: true}
+
+func magnitude(n int64) int64 { return max(n, -n) }
+
+// clockProblems names the servers whose clocks differ from that of the server which agrees with most others. This machine's clock
+// only breaks ties: it may be a laptop's.
+func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(clocks)), func(id uint64) bool { return !clocks[id].known })
+	if len(ids) == 0 {
+		return nil
+	}
+	differing := func(from uint64) []uint64 {
+		return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return magnitude(clocks[id].aheadOf(clocks[from])) < clockWrongMs })
+	}
+	best := slices.MinFunc(ids, func(a, b uint64) int {
+		return cmp.Or(len(differing(a))-len(differing(b)), cmp.Compare(magnitude(clocks[a].aheadOf(ownClock)), magnitude(clocks[b].aheadOf(ownClock))))
+	})
+	for _, id := range differing(best) {
+		problems = append(problems, fmt.Sprintf("the clock of %s is %s that of %s, so messages can get wrong dates: synchronize the clocks, for example with NTP",
+			realnet.NodeName(raft.ID(id)), clockText(clocks[id].aheadOf(clocks[best])), realnet.NodeName(raft.ID(best))))
+	}
+	return problems
+}
+
+func (v *View) noteClocks(clocks map[uint64]clockOffset) {
+	for i := range v.Members {
+		id, _ := realnet.ParseNode(v.Members[i].ID)
+		v.Members[i].ClockAheadMs = clocks[uint64(id)].aheadOf(ownClock)
+	}
+}
+
+func (m *MemberView) printClock(w io.Writer) {
+	if magnitude(m.ClockAheadMs) >= clockShownMs {
+		fmt.Fprintf(w, "the clock of %s is %s this machine's\n", m.ID, clockText(m.ClockAheadMs))
+	}
+}
+
+// clockText is "2m5s behind" or "365 days ahead of".
+func clockText(aheadMs int64) string {
+	const dayMs = 24 * 3600 * 1000
+	ms, direction := magnitude(aheadMs), cli.Either(aheadMs > 0, "ahead of", "behind")
+	if ms >= 2*dayMs {
+		return fmt.Sprintf("%d days %s", (ms+dayMs/2)/dayMs, direction)
+	}
+	return fmt.Sprintf("%v %s", (time.Duration(ms) * time.Millisecond).Round(time.Second), direction)
+}

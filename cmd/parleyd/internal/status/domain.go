@@ -1,0 +1,147 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// siteView is the part of a status about HTTPS.
+type siteView struct {
+	Domain       *domainView       `json:"domain,omitempty"`
+	Certificates []certificateView `json:"certificates,omitempty"`
+}
+
+// domainView is the cluster's domain. What is wrong with it is also among the servers' warnings.
+type domainView struct {
+	Name      string       `json:"name"`
+	Directory string       `json:"acme_directory"` // empty: the cluster has not taken the domain yet
+	Records   []recordView `json:"records"`
+	PageOff   []string     `json:"page_off,omitempty"` // servers that do not serve it, because they have no page
+}
+
+type recordView struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Value  string `json:"value"`
+	Server string `json:"server"` // empty: it leads to none
+	State  string `json:"state"`  // ok, missing, wrong, unknown
+}
+
+// certificateView is a certificate that some servers serve. Dates are Unix milliseconds, and 0 if there is none yet.
+type certificateView struct {
+	Name      string   `json:"name"`
+	Servers   []string `json:"servers"`
+	NotBefore int64    `json:"not_before_ms"`
+	NotAfter  int64    `json:"not_after_ms"`
+	RenewAt   int64    `json:"renew_at_ms"` // 0: it is from --web-cert, and somebody else renews it
+	Ordering  bool     `json:"ordering"`
+	Error     string   `json:"error,omitempty"` // of the last order
+	RetryInMs int64    `json:"retry_in_ms,omitempty"`
+}
+
+func (v *View) findDomain(replies map[uint64]*wire.StatusReply) {
+	for _, m := range v.Members {
+		id, _ := realnet.ParseNode(m.ID)
+		v.addSite(m.ID, replies[uint64(id)])
+	}
+}
+
+// addSite takes what one server says. What several say alike is listed once.
+func (v *siteView) addSite(server string, r *wire.StatusReply) {
+	for _, c := range r.GetCertificates() {
+		v.addCertificate(server, c)
+	}
+	d := r.GetDomain()
+	if d != nil && v.Domain == nil {
+		v.Domain = &domainView{Name: d.GetName(), Directory: d.GetDirectory(), Records: []recordView{}}
+	}
+	if d != nil && r.GetPage() == "" {
+		v.Domain.PageOff = append(v.Domain.PageOff, server)
+	}
+	for _, record := range d.GetRecords() {
+		whose := cli.Either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
+		if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), whose, record.GetState()}); !slices.Contains(v.Domain.Records, next) {
+			v.Domain.Records = append(v.Domain.Records, next)
+		}
+	}
+}
+
+func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
+	i := slices.IndexFunc(v.Certificates, func(known certificateView) bool {
+		return known.Name == c.GetName() && known.NotAfter == c.GetNotAfterMs()
+	})
+	if i < 0 {
+		v.Certificates = append(v.Certificates, certificateView{c.GetName(), []string{server}, c.GetNotBeforeMs(), c.GetNotAfterMs(), c.GetRenewAtMs(),
+			c.GetOrdering(), c.GetError(), c.GetRetryInMs()})
+		return
+	}
+	known := &v.Certificates[i]
+	known.Servers, known.RetryInMs = append(known.Servers, server), min(known.RetryInMs, c.GetRetryInMs())
+}
+
+// printDomain leaves out the records that are right, unless all are asked for.
+func (v *siteView) printDomain(w io.Writer, all bool) {
+	if d := v.Domain; d != nil {
+		fmt.Fprintf(w, "domain %s, %s\n", d.Name, cli.Either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
+		for _, server := range d.PageOff {
+			fmt.Fprintf(w, "%s does not serve the domain, because its page is off; a start with --web default turns it on\n", server)
+		}
+		for _, r := range d.Records {
+			if all || r.State != "ok" {
+				fmt.Fprintf(w, "DNS record %s %s %s, for %s: %s\n", r.Name, r.Type, r.Value, cmp.Or(r.Server, "no server"),
+					cli.Either(r.State == "unknown", "could not be checked from there", r.State))
+			}
+		}
+	}
+	for _, c := range v.Certificates {
+		fmt.Fprintf(w, "certificate of %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
+	}
+}
+
+func (c certificateView) describe(now time.Time) string {
+	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }
+	text := cli.Either(c.NotAfter == 0, "none yet", cli.Either(c.NotAfter < now.UnixMilli(), "ENDED on ", "ends on ")+date(c.NotAfter))
+	switch {
+	case c.Ordering:
+		text += ", an order is under way"
+	case c.Error != "" || c.RetryInMs > 0:
+		text += fmt.Sprintf(", next try in %v", (time.Duration(c.RetryInMs) * time.Millisecond).Round(time.Second))
+	case c.RenewAt != 0:
+		text += ", renewal from " + date(c.RenewAt)
+	}
+	return text
+}
+
+// ErrNoDomain says that the cluster has no domain.
+var ErrNoDomain = cli.Fail(cli.ExitNo, errors.New("the cluster has no domain"), "parleyd domain set NAME gives it one")
+
+// ShowDomain prints the domain, DNS records and certificates of the cluster of the server in data.
+func ShowDomain(ctx context.Context, io cli.Stdio, data string) error {
+	if data == "" {
+		return cli.Usage("domain needs --data DIR")
+	}
+	addresses, keys, hint, err := new(statusFlags).serversOf(data)
+	if err != nil {
+		return err
+	}
+	v := AskWithKeys(ctx, addresses, keys)
+	switch v.ifNobody = hint; {
+	case v.Size == 0:
+		return v.verdict()
+	case v.Domain == nil:
+		return ErrNoDomain
+	}
+	v.printDomain(io.Out, true)
+	return v.verdict()
+}

@@ -1,0 +1,66 @@
+package status
+
+import (
+	"strings"
+	"testing"
+
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// Status names each server that may still hold erased data, with the reason. Waiting is a problem only after ten minutes.
+func TestStatusOfErasure(t *testing.T) {
+	type erasure = wire.ErasureStatus
+	for _, c := range []struct {
+		third                 *wire.StatusReply
+		reasons, shown, topic string
+	}{
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9}}, "", "erasure: done on all servers, up to entry 9\n", ""},
+		{nil, "down", "n3 does not answer, and erases when it returns", "n3 down"},
+		{&wire.StatusReply{}, "unknown", "n3 does not tell", ""},
+		{&wire.StatusReply{Quarantine: "rot", Aside: true, Erasure: &erasure{}}, "quarantined set_aside", "before-repair", "n3 repair"},
+		{&wire.StatusReply{Quarantine: replica.Joining, Erasure: &erasure{}}, "behind", "when it has caught up", "n3 joining"},
+		{&wire.StatusReply{Erasure: &erasure{Last: 5, Purged: 5}}, "behind", "n3 is behind", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, ToDelete: 1204}}, "sweeping", "1,204 messages", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Blanking: true}}, "sweeping", "erased texts", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 600_000}}, "purging", "waited for 10m0s\n", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 601_000, Why: "no\nroom"}}, "overdue", "after 10m1s: no room\n", "n3 erasure"},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Files: 1, InputLog: true, BeforeRecover: true}}, "files input_log before_recover", "--diary", ""},
+	} {
+		v := judgeErasure(&erasure{Last: 9, Purged: 9}, c.third)
+		var reasons, topics []string
+		for _, h := range v.Erasure.MayHold {
+			if reasons = append(reasons, h.Reason); h.Server != "n3" {
+				t.Errorf("%v: names %+v", c.third, h)
+			}
+		}
+		look, _ := v.warningLook("n1")
+		for _, warn := range look.Seen {
+			topics = append(topics, warn.Topic)
+		}
+		var out strings.Builder
+		if err := v.print(&out, false); err != nil || !strings.Contains(out.String(), c.shown) || strings.Join(reasons, " ") != c.reasons ||
+			v.Erasure.Done != (c.reasons == "") || strings.Join(topics, ",") != c.topic || (v.verdict() == nil) != (c.topic == "") {
+			t.Errorf("%v: reasons %q, topics %q, verdict %v, shown is\n%s", c.third, reasons, topics, v.verdict(), &out)
+		}
+	}
+	if v := judgeErasure(&erasure{}, nil); !v.Erasure.Done {
+		t.Errorf("nothing was ever erased: %+v", v.Erasure)
+	}
+	long := &erasure{Last: 9, ToDelete: 1, SweepingMs: 601_000}
+	if v := judgeErasure(long, &wire.StatusReply{Erasure: long}); len(v.Wrong) != 1 || v.topics[v.Wrong[0]] != "cluster erasure" {
+		t.Errorf("a long sweep: %q", v.Wrong)
+	}
+}
+
+// judgeErasure is the view of a leader and a follower that are as far as e says, and of a third server.
+func judgeErasure(e *wire.ErasureStatus, third *wire.StatusReply) *View {
+	replies := map[uint64]*wire.StatusReply{1: {Role: wire.Role_ROLE_LEADER, Applied: 10, Erasure: e}, 2: {Applied: 10, Erasure: e}}
+	if third != nil {
+		replies[3] = third
+	}
+	for id, r := range replies {
+		r.Id, r.Leader, r.Members = id, 1, []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
+	}
+	return judge(replies)
+}

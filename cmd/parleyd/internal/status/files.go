@@ -1,0 +1,183 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// filesView is what parleyd status has of the cluster's files.
+type filesView struct {
+	Stored        int64  `json:"stored"`
+	StoredBytes   int64  `json:"stored_bytes"`
+	InBucket      int64  `json:"in_bucket"` // of those that are stored
+	InBucketBytes int64  `json:"in_bucket_bytes"`
+	Lost          int64  `json:"lost"`
+	GivenUp       int64  `json:"given_up"` // of those that are lost
+	Bucket        string `json:"bucket,omitempty"`
+	ReadOnly      bool   `json:"bucket_read_only,omitempty"` // it belongs to the cluster that this one was made from
+	ChangeWaits   string `json:"change_waits,omitempty"`     // why a change of members waits for files
+}
+
+// memberFiles is what it has of one server's.
+type memberFiles struct {
+	Held         int64  `json:"held"`
+	HeldBytes    int64  `json:"held_bytes"`
+	Lacking      int64  `json:"lacking"`
+	LackingBytes int64  `json:"lacking_bytes"`
+	Damaged      int64  `json:"damaged"`    // of those that it lacks
+	StalledMs    int64  `json:"stalled_ms"` // since it has lacked files without getting one
+	Scanning     bool   `json:"scanning"`   // it has not listed its disk yet, so the numbers above are 0
+	NoRoom       bool   `json:"no_room"`
+	BucketError  string `json:"bucket_error,omitempty"`
+}
+
+// fileStatusOf is nil if the cluster can have no files, or the server does not tell.
+func fileStatusOf(r *wire.StatusReply) *wire.FileStatus {
+	if r.GetLevel() < uint32(chat.Teams) {
+		return nil
+	}
+	return r.GetFiles()
+}
+
+func memberFilesOf(r *wire.StatusReply) *memberFiles {
+	f := fileStatusOf(r)
+	if f == nil {
+		return nil
+	}
+	return &memberFiles{
+		Held: f.GetHeld().GetFiles(), HeldBytes: f.GetHeld().GetBytes(), Lacking: f.GetLacking().GetFiles(), LackingBytes: f.GetLacking().GetBytes(),
+		Damaged: f.GetDamaged(), StalledMs: f.GetLackingForMs(), Scanning: !f.GetScanned(), NoRoom: f.GetNoRoom(), BucketError: cli.OneLine(f.GetBucketError()),
+	}
+}
+
+// findFiles takes the cluster's numbers from the server that has applied most. It follows findLeader.
+func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
+	var newest *wire.StatusReply
+	var waits string
+	for id, r := range replies {
+		if fileStatusOf(r) != nil && (newest == nil || r.GetApplied() > newest.GetApplied()) {
+			newest = r
+		}
+		if realnet.NodeName(raft.ID(id)) == v.Leader {
+			waits = r.GetFiles().GetChangeWaits()
+		}
+	}
+	if newest == nil {
+		return
+	}
+	f := newest.GetFiles()
+	all, reserved, lost, givenUp := f.GetAll(), f.GetReserved(), f.GetLost(), f.GetGivenUp()
+	v.Files = &filesView{
+		Stored: all.GetFiles() - reserved.GetFiles() - lost.GetFiles(), StoredBytes: all.GetBytes() - reserved.GetBytes() - lost.GetBytes(),
+		InBucket: f.GetInBucket().GetFiles(), InBucketBytes: f.GetInBucket().GetBytes(), Lost: lost.GetFiles(), GivenUp: givenUp.GetFiles(),
+		Bucket: cli.OneLine(f.GetBucket()), ReadOnly: f.GetUnconfirmed(), ChangeWaits: cli.OneLine(waits),
+	}
+	if v.Files.Lost > v.Files.GivenUp {
+		v.Wrong = append(v.Wrong, fmt.Sprintf("files are lost: %s. parleyd files shows them, and parleyd files import SOURCE brings them back from a backup. "+
+			"If no copy is left, parleyd files lost ID gives them up, and ends this warning",
+			cli.AmountOfFiles(lost.GetFiles()-givenUp.GetFiles(), lost.GetBytes()-givenUp.GetBytes())))
+	}
+}
+
+// stalledAfter is when lacking files become a problem. Until then the server is only fetching them, as it does after each upload.
+const stalledAfter = time.Minute
+
+func (m *MemberView) fileProblems(add func(topic, text string)) {
+	f := m.Files
+	if f == nil {
+		return
+	}
+	if f.NoRoom && m.Space == "ok" { // else its disk is a problem already
+		add("disk", m.ID+" has no room for files. Make room there, or move the files to a bucket")
+	}
+	if stalled := time.Duration(f.StalledMs) * time.Millisecond; stalled > stalledAfter && !f.NoRoom {
+		add("files", fmt.Sprintf("%s lacks %s, and has got none for %v. parleyd files shows who has them",
+			m.ID, cli.AmountOfFiles(f.Lacking, f.LackingBytes), stalled.Round(time.Minute)))
+	}
+	if f.BucketError != "" {
+		add("bucket", m.ID+" cannot use the bucket for files: "+f.BucketError)
+	}
+}
+
+// printFiles says nothing of a cluster that has no files and no bucket.
+func (v *View) printFiles(w io.Writer) {
+	f := v.Files
+	if f == nil || f.Stored+f.Lost == 0 && f.Bucket == "" {
+		return
+	}
+	fmt.Fprintf(w, "stored: %s", cli.AmountOfFiles(f.Stored, f.StoredBytes))
+	if f.Lost > 0 {
+		fmt.Fprintf(w, "; lost: %d", f.Lost)
+	}
+	if f.GivenUp > 0 {
+		fmt.Fprintf(w, ", of which %d given up", f.GivenUp)
+	}
+	if f.Bucket != "" {
+		fmt.Fprintf(w, "; in the bucket %s: %s", f.Bucket, cli.AmountOfFiles(f.InBucket, f.InBucketBytes))
+	}
+	fmt.Fprintln(w)
+	if f.ReadOnly {
+		fmt.Fprintln(w, "the bucket belongs to the cluster that this one was made from, and is only read. If this one replaces it: parleyd confirm-restore")
+	}
+	for _, m := range v.Members {
+		if m.Files != nil && (m.Files.Lacking > 0 || m.Files.Scanning) {
+			m.printFiles(w)
+		}
+	}
+	fmt.Fprint(w, v.changeWaits())
+}
+
+func (m *MemberView) printFiles(w io.Writer) {
+	switch f := m.Files; {
+	case f == nil:
+	case f.Scanning:
+		fmt.Fprintf(w, "%s has not listed its files yet\n", m.ID)
+	case f.Lacking > 0:
+		fmt.Fprintf(w, "%s lacks %s%s, and holds %s\n", m.ID, cli.AmountOfFiles(f.Lacking, f.LackingBytes),
+			cli.Either(f.Damaged > 0, fmt.Sprintf(", %d with a damaged copy", f.Damaged), ""), cli.AmountOfFiles(f.Held, f.HeldBytes))
+	case f.Held > 0:
+		fmt.Fprintf(w, "%s holds %s\n", m.ID, cli.AmountOfFiles(f.Held, f.HeldBytes))
+	}
+}
+
+// ChangeWaitsRemedy is for a change of members that waits for files.
+const ChangeWaitsRemedy = "start the servers that hold the files, and make room on those that lack them. If the copies are gone for good, " +
+	"parleyd files import SOURCE takes them from a backup, and parleyd files lost ID gives them up"
+
+// changeWaits has lines for a change of members that waits for files, or none.
+func (v *View) changeWaits() string {
+	if v.Files == nil || v.Files.ChangeWaits == "" {
+		return ""
+	}
+	return fmt.Sprintf("a change of members waits: %s\nit goes on by itself; if the numbers do not fall, %s\n", v.Files.ChangeWaits, ChangeWaitsRemedy)
+}
+
+// PrintBucket reports whether the bucket works for all servers that answer.
+func (v *View) PrintBucket(w io.Writer) (works bool) {
+	if f := v.Files; f != nil {
+		fmt.Fprintf(w, "in the bucket: %s\n", cli.AmountOfFiles(f.InBucket, f.InBucketBytes))
+		if f.Stored > f.InBucket && !f.ReadOnly {
+			fmt.Fprintf(w, "still to move there: %s\n", cli.AmountOfFiles(f.Stored-f.InBucket, f.StoredBytes-f.InBucketBytes))
+		}
+	}
+	works = true
+	for _, m := range v.Members {
+		switch {
+		case m.Files == nil:
+			fmt.Fprintf(w, "%s does not answer\n", m.ID)
+		case m.Files.BucketError != "":
+			fmt.Fprintf(w, "%s cannot use the bucket: %s\n", m.ID, m.Files.BucketError)
+			works = false
+		default:
+			fmt.Fprintf(w, "%s has %s on its disk\n", m.ID, cli.AmountOfFiles(m.Files.Held, m.Files.HeldBytes))
+		}
+	}
+	return works
+}

@@ -1,0 +1,35 @@
+package status
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+)
+
+// HealthCommand returns parleyd health.
+func HealthCommand(io cli.Stdio) *cobra.Command {
+	var data string
+	cmd := &cobra.Command{
+		Use:   "health --data DIR",
+		Short: "Check one server, for a container's health check",
+		Long: "health exits with 0 if the server in DIR runs, reaches a majority and has all that was acknowledged, and else\n" +
+			"with 1. It takes 10 seconds at most. Unlike parleyd status it does not fail for trouble of other servers.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if data == "" {
+				return cli.Fail(cli.ExitNo, errors.New("there is no server here"), "name its directory with --data DIR")
+			}
+			_, err := cli.ReadSettings(cmd.Context(), data) // a read that needs a majority
+			if exit, ok := errors.AsType[*cli.Error](err); ok {
+				exit.Code = cli.ExitNo // engines know only 0 and 1
+			} else if err == nil {
+				fmt.Fprintln(io.Out, "healthy")
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
+	return cmd
+}

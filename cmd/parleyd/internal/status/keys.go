@@ -1,0 +1,51 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// findKeys notes each server's key, who uses clear text, and what is wrong with encryption between the servers.
+func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
+	for i := range v.Members {
+		m := &v.Members[i]
+		id, _ := realnet.ParseNode(m.ID)
+		r := replies[uint64(id)]
+		m.ClearClients = r.GetClearClients()
+		for _, other := range r.GetMembers() {
+			if key := other.GetKey(); other.GetId() == r.GetId() && len(key) == len(realnet.Key{}) {
+				m.Key = realnet.Key(key).String()
+			}
+			if why := other.GetTlsError(); why != "" {
+				v.TLSErrors = append(v.TLSErrors, fmt.Sprintf("%s does not speak to %s: %s", m.ID, realnet.NodeName(raft.ID(other.GetId())), why))
+			}
+		}
+	}
+	v.Wrong = append(v.Wrong, v.TLSErrors...)
+}
+
+func (v *View) printKeys(w io.Writer) {
+	var keys, exposed []string
+	for _, m := range v.Members {
+		if m.Key != "" {
+			keys = append(keys, m.ID+" "+m.Key)
+		} else if m.State != "down" {
+			exposed = append(exposed, "server "+m.ID)
+		}
+		for _, origin := range m.ClearClients {
+			exposed = append(exposed, "clients at "+origin)
+		}
+	}
+	if len(keys) > 0 {
+		fmt.Fprintf(w, "keys: %s\n", strings.Join(keys, "   "))
+	}
+	if slices.Sort(exposed); len(exposed) > 0 {
+		fmt.Fprintf(w, "still without TLS: %s\n", strings.Join(slices.Compact(exposed), ", "))
+	}
+}

@@ -1,0 +1,135 @@
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// ShowMembers prints the members of the cluster of the server in data.
+func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) error {
+	if data == "" {
+		return cli.ErrNoData
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	keys, err := realnet.ReadKeys(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	if err := realnet.MayServe(data); errors.Is(err, realnet.ErrSuperseded) {
+		return cli.ExplainDataError(data, err)
+	}
+	v := AskWithKeys(ctx, AddressesOf(home), keys)
+	switch {
+	case v.Size == 0 && realnet.Runs(data):
+		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s", home.Address(home.ID)),
+			"check that its process is not stopped, the firewall and --advertise. Behind NAT, "+
+				cli.DirOf(data).Command("parleyd status --server HOST:PORT")+" asks it where it listens")
+	case v.Size == 0:
+		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server answers at %s", strings.Join(AddressesOf(home), ", ")), "start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy)
+	case asJSON:
+		answer := map[string]any{"v": 1, "leader": v.Leader, "members": v.Members}
+		if v.Files != nil {
+			answer["files"] = v.Files
+		}
+		return json.NewEncoder(io.Out).Encode(answer)
+	}
+	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE")
+	for _, m := range v.Members {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State+v.remark(&m))
+	}
+	fmt.Fprintln(t, QuorumText(v.voters()))
+	AdviseOdd(t, v.voters())
+	fmt.Fprint(t, cli.DirOf(data).Complete(v.changeWaits()))
+	return t.Flush()
+}
+
+// QuorumText returns a text such as "2 of 3 needed".
+func QuorumText(voters int) string { return fmt.Sprintf("%d of %d needed", voters/2+1, voters) }
+
+// AdviseOdd advises one more server if the number of voters is even.
+func AdviseOdd(w io.Writer, voters int) {
+	if voters%2 == 0 {
+		fmt.Fprintf(w, "%d voters survive no more failures than %d: parleyd invite server adds one\n", voters, voters-1)
+	}
+}
+
+// remark says what a member lacks, and whom it replaces.
+func (v *View) remark(m *MemberView) (text string) {
+	switch {
+	case m.NeverHeard:
+		text = ", never heard"
+	case m.State == "down" && m.HeardMs > 0:
+		text = fmt.Sprintf(", last heard %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
+	case m.InsteadOf != "":
+	case m.Role == "learner" && m.State == "follower" && v.voters()%2 == 1:
+		text = ", votes when a second new server is ready, or a voter is removed"
+	case m.Behind > 0:
+		text = fmt.Sprintf(", behind by %d", m.Behind)
+	}
+	if f := m.Files; f != nil && f.Lacking > 0 {
+		text += ", lacks " + cli.AmountOfFiles(f.Lacking, f.LackingBytes) + cli.Either(f.NoRoom, " and has no room", "")
+	}
+	if m.InsteadOf != "" {
+		text += ", replaces " + m.InsteadOf + " when it has all data"
+	}
+	return text
+}
+
+func (v *View) voters() (n int) {
+	for _, m := range v.Members {
+		if m.Role == "voter" {
+			n++
+		}
+	}
+	return n
+}
+
+// findLinks notes what the servers say of each other: when one that is down was heard, and who cannot reach one that runs.
+func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
+	for i := range v.Members {
+		m := &v.Members[i]
+		m.NeverHeard = m.State == "down"
+		for _, by := range v.Members {
+			id, _ := realnet.ParseNode(by.ID)
+			for _, said := range replies[uint64(id)].GetMembers() {
+				if realnet.NodeName(raft.ID(said.GetId())) == m.ID {
+					v.noteLink(m, &by, said)
+				}
+			}
+		}
+	}
+}
+
+// linkWithinMs is how long servers that have just started may take to link.
+const linkWithinMs = 5000
+
+func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
+	heard := said.GetHeardMs()
+	m.NeverHeard = m.NeverHeard && !said.GetMet() && heard < 0
+	if m.State == "down" && heard > 0 && (m.HeardMs == 0 || heard < m.HeardMs) {
+		m.HeardMs = heard
+	}
+	switch why := said.GetLinkError(); {
+	case why == "" || said.GetTlsError() != "":
+	case m.State == "down" && said.GetLinked():
+		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do", by.ID, m.ID, m.Address, why))
+	case min(m.UptimeMs, by.UptimeMs) > linkWithinMs:
+		m.unlinked = m.unlinked || by.ID == v.Leader
+		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
+	}
+}

@@ -1,0 +1,45 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// A member behind NAT is also asked where it listens.
+func TestLocalAddresses(t *testing.T) {
+	two := []realnet.Member{{ID: 1, Address: "a.test:1"}, {ID: 2, Address: "b.test:1"}}
+	for listen, want := range map[string][]string{"a.test:1": nil, ":2": {"127.0.0.1:2"}, "[::]:1": {"127.0.0.1:1"}, "inside.test:2": {"inside.test:2"}} {
+		h := realnet.Home{Birth: realnet.Birth{Members: two}, ID: 1, Listen: listen}
+		if got := LocalAddresses(&h); !slices.Equal(got, want) {
+			t.Errorf("%s: %q, want %q", listen, got, want)
+		}
+		if h.Members = two[:1]; LocalAddresses(&h) != nil {
+			t.Errorf("%s: a server that is alone would look well though nobody reaches it", listen)
+		}
+	}
+}
+
+// members shows whom a learner replaces, also if it was never heard or is down.
+func TestMembersShowsReplacement(t *testing.T) {
+	for _, m := range []MemberView{{State: "joining"}, {State: "down", NeverHeard: true}, {State: "down", HeardMs: 1000}} {
+		m.Role, m.InsteadOf = "learner", "n3"
+		if got := new(View).remark(&m); !strings.Contains(got, "replaces n3") || m.State == "down" && !strings.Contains(got, "heard") {
+			t.Errorf("%+v: %q", m, got)
+		}
+	}
+}
+
+// A member that does not answer, though it has a link to another, is told from one that is down.
+func TestStatusNamesOneWayLink(t *testing.T) {
+	for _, linked := range []bool{true, false} {
+		v := new(View)
+		v.noteLink(&MemberView{ID: "n2", Address: "b.test:1", State: "down"}, &MemberView{ID: "n1"}, &wire.MemberStatus{Linked: linked, LinkError: "refused"})
+		if got := strings.Join(v.Wrong, ""); strings.Contains(got, "n1 has a link from n2, but cannot reach it at b.test:1") != linked {
+			t.Errorf("linked %t: %q", linked, got)
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// ServerView is what one server says of itself: status --only.
+type ServerView struct {
+	Version int        `json:"v"`
+	Cluster string     `json:"cluster"`
+	Leader  string     `json:"leader"` // whom it follows; empty: nobody
+	Health  string     `json:"health"` // ok, degraded, no leader, down
+	Server  MemberView `json:"server"`
+	Wrong   []string   `json:"problems"`
+
+	WebPush *pushView `json:"web_push,omitempty"`
+
+	Erasure *erasureView `json:"erasure,omitempty"` // as far as this server has heard
+
+	siteView
+
+	ifDown string // what to do if it does not answer; empty: nothing is known
+}
+
+// AskOne asks one server about itself.
+func AskOne(ctx context.Context, address string, keys realnet.ClusterKeys) *ServerView {
+	replies, errs := AskEach(ctx, []string{address}, map[string]bool{}, keys)
+	if len(replies) == 0 {
+		why := "no server answers at " + address
+		if errors.As(errs[0], new(*realnet.TLSError)) {
+			why = errs[0].Error()
+		}
+		return &ServerView{Version: 1, Health: "down", Server: MemberView{Address: address, State: "down"}, Wrong: []string{why}}
+	}
+	r := replies[0].StatusReply
+	self := &wire.MemberStatus{Id: r.GetId(), Address: address}
+	for _, m := range r.GetMembers() {
+		if m.GetId() == r.GetId() {
+			self = m
+		}
+	}
+	v := &ServerView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
+	v.addSite(v.Server.ID, r)
+	v.WebPush, v.Erasure = v.Server.push, erasureOf(v.Server)
+	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
+	v.Wrong = []string{}
+	for _, p := range v.Server.problems(v.Server.State == "leader") {
+		v.Wrong = append(v.Wrong, p.text)
+	}
+	if r.GetLeader() == 0 {
+		v.Health, v.Wrong = "no leader", append(v.Wrong, v.Server.ID+" knows no leader")
+	} else {
+		v.Health, v.Leader = cli.Either(len(v.Wrong) > 0, "degraded", "ok"), realnet.NodeName(raft.ID(r.GetLeader()))
+	}
+	return v
+}
+
+func (v *ServerView) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return json.NewEncoder(w).Encode(v)
+	}
+	if v.Health == "down" {
+		return nil
+	}
+	m := v.Server
+	_, err := fmt.Fprintf(w, "%s at %s   cluster %s   %s, %s   %s, term %d   applied %d   free %s   version %s\n", m.ID, m.Address, v.Cluster,
+		m.Role, m.State, cli.Either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied, freeText(m), m.Build)
+	m.printFiles(w)
+	v.WebPush.print(w)
+	v.Erasure.print(w, m.ID)
+	m.printBackup(w)
+	m.printClock(w)
+	v.printDomain(w, false)
+	if m.DetailsHidden {
+		fmt.Fprintln(w, detailsHint)
+	}
+	return err
+}
+
+func (v *ServerView) verdict() error {
+	err := errors.New(strings.Join(v.Wrong, "; "))
+	switch v.Health {
+	case "ok":
+		return nil
+	case "degraded":
+		return err
+	case "down":
+		if v.ifDown != "" {
+			return cli.Fail(cli.ExitNoQuorum, err, v.ifDown+". Without --only, status asks all servers")
+		}
+	}
+	return cli.Fail(cli.ExitNoQuorum, err, "without --only, status asks all servers")
+}

@@ -1,0 +1,52 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// pageView says where a server's page is.
+type pageView struct {
+	Server  string `json:"server"`
+	URL     string `json:"url"`
+	Address string `json:"own_address,omitempty"` // at which pages reach this server alone
+	Taken   string `json:"usual_in_use,omitempty"`
+}
+
+func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
+	for _, m := range v.Members {
+		id, _ := realnet.ParseNode(m.ID)
+		if r := replies[uint64(id)]; r.GetPage() != "" {
+			v.Pages = append(v.Pages, pageView{m.ID, r.GetPage(), r.GetPageAddress(), r.GetPageTaken()})
+		}
+	}
+}
+
+// printPages counts another port as no problem: the page works there.
+func (v *View) printPages(w io.Writer) {
+	for _, p := range v.Pages {
+		fmt.Fprintf(w, "page of %s: %s", p.Server, p.URL)
+		if cmp.Or(p.Address, p.URL) != p.URL {
+			fmt.Fprintf(w, ", through %s", p.Address)
+		}
+		fmt.Fprintln(w)
+		if p.Taken != "" {
+			fmt.Fprintf(w, "  It had to take another port, because %s was in use. Browsers keep drafts and unsent texts by port: "+
+				"free that one, and restart %s.\n", p.Taken, p.Server)
+		}
+	}
+}
+
+// AnyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty if none does in time.
+func AnyPage(ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration) string {
+	return FirstAnswer(ctx, keys, servers, within, func(status *wire.StatusReply) (string, bool) {
+		return status.GetPage(), strings.HasPrefix(status.GetPage(), scheme)
+	})
+}

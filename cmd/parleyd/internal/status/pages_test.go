@@ -1,0 +1,29 @@
+package status
+
+import (
+	"strings"
+	"testing"
+
+	"parley/realnet/wire"
+)
+
+// Status names each server's page, its own name, and a port that was in use.
+func TestStatusShowsPages(t *testing.T) {
+	t.Parallel()
+	members := []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}
+	var out strings.Builder
+	if err := judge(map[uint64]*wire.StatusReply{
+		1: {Id: 1, Members: members, Page: "http://127.0.0.1:12001", PageAddress: "http://127.0.0.1:12001", PageTaken: "127.0.0.1:12000"},
+		2: {Id: 2, Members: members, Page: "https://chat.example", PageAddress: "https://n2.chat.example"},
+	}).print(&out, false); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"page of n1: http://127.0.0.1:12001\n  It had to take another port, because 127.0.0.1:12000 was in use.",
+		"page of n2: https://chat.example, through https://n2.chat.example\n",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no %q in:\n%s", want, &out)
+		}
+	}
+}

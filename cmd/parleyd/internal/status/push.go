@@ -1,0 +1,91 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/realnet/wire"
+)
+
+// pushView is what one server says of Web Push. The leader sends the notifications, so its view stands for the cluster.
+// A service that fails for long is also among the leader's warnings.
+type pushView struct {
+	Server        string            `json:"server"`
+	Off           bool              `json:"off"`
+	Unconfirmed   bool              `json:"unconfirmed"` // a restored cluster waits for confirm-restore
+	Subscriptions int64             `json:"subscriptions"`
+	Waiting       int64             `json:"waiting"` // unread messages, once for each account whose devices do not all have them
+	Services      []pushServiceView `json:"services"`
+
+	hidden bool // the numbers are not told
+}
+
+// pushServiceView counts the requests to one push service since the server started.
+type pushServiceView struct {
+	Name          string `json:"name"`
+	Subscriptions int64  `json:"subscriptions"`
+	Accepted      uint64 `json:"accepted"`
+	Gone          uint64 `json:"gone"`
+	Failed        uint64 `json:"failed"`
+	FailingMs     int64  `json:"failing_for_ms"`
+	Failure       string `json:"failure,omitempty"` // the last one, while the service fails
+}
+
+// pushViewOf is nil if the cluster cannot have Web Push, or the server does not tell.
+func pushViewOf(server string, r *wire.StatusReply) *pushView {
+	p := r.GetWebPush()
+	if p == nil || r.GetLevel() < uint32(chat.Teams) {
+		return nil
+	}
+	v := &pushView{Server: server, Off: p.GetOff(), Unconfirmed: p.GetUnconfirmed(), Waiting: p.GetWaiting(), Services: []pushServiceView{},
+		hidden: r.GetDetailsHidden()}
+	for _, s := range p.GetServices() {
+		v.Subscriptions += s.GetSubscriptions()
+		v.Services = append(v.Services, pushServiceView{cli.OneLine(s.GetName()), s.GetSubscriptions(), s.GetAccepted(), s.GetGone(), s.GetFailed(),
+			s.GetFailingForMs(), cli.OneLine(s.GetFailure())})
+	}
+	return v
+}
+
+// findPush takes the leader's view, or else that of the server that has applied most. It follows findLeader.
+func (v *View) findPush() {
+	var applied uint64
+	for _, m := range v.Members {
+		if m.ID == v.Leader || v.Leader == "" && m.Applied > applied {
+			v.WebPush, applied = m.push, m.Applied
+		}
+	}
+}
+
+// pushRemedy follows a failure, which has its own advice where its cause is known.
+const pushRemedy = "the leader tries again by itself. Each server must be able to reach that host, directly or through HTTPS_PROXY: see docs/operating/web-push.md"
+
+// print says nothing of a cluster in which nobody has subscribed, unless Web Push is held back.
+func (v *pushView) print(w io.Writer) {
+	switch {
+	case v == nil:
+		return
+	case v.Off:
+		fmt.Fprintln(w, "notifications: Web Push is off; parleyd set push on turns it on")
+		return
+	case v.Unconfirmed:
+		fmt.Fprintln(w, "notifications: none are sent, because this cluster was made from another one. If it replaces that one: parleyd confirm-restore")
+	}
+	if v.hidden || len(v.Services) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "notifications: %s, %d waiting. Requests since %s started:\n", countOfSubscriptions(v.Subscriptions), v.Waiting, v.Server)
+	for _, s := range v.Services {
+		fmt.Fprintf(w, "  %s: %s; %d accepted, %d gone, %d failed\n", s.Name, countOfSubscriptions(s.Subscriptions), s.Accepted, s.Gone, s.Failed)
+		if s.Failure != "" {
+			fmt.Fprintf(w, "    failing for %v: %s\n    %s\n", (time.Duration(s.FailingMs) * time.Millisecond).Round(time.Second), s.Failure, pushRemedy)
+		}
+	}
+}
+
+func countOfSubscriptions(n int64) string {
+	return fmt.Sprint(n, cli.Either(n == 1, " subscription", " subscriptions"))
+}

@@ -1,0 +1,48 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/realnet/wire"
+)
+
+// rollbackView says that a device of an account has seen a history that the cluster lacks.
+type rollbackView struct {
+	Account string `json:"account"`
+	AgeMs   int64  `json:"age_ms"`
+}
+
+// findRollbacks gathers the reports that the servers have, the latest of each account.
+func (v *View) findRollbacks(replies map[uint64]*wire.StatusReply) {
+	ages := map[string]int64{}
+	for _, r := range replies {
+		for _, report := range r.GetRollbackReports() {
+			if age, known := ages[report.GetAccount()]; !known || report.GetAgeMs() < age {
+				ages[report.GetAccount()] = report.GetAgeMs()
+			}
+		}
+	}
+	for account, age := range ages {
+		v.Rollbacks = append(v.Rollbacks, rollbackView{account, age})
+	}
+	slices.SortFunc(v.Rollbacks, func(a, b rollbackView) int {
+		return cmp.Or(cmp.Compare(a.AgeMs, b.AgeMs), cmp.Compare(a.Account, b.Account))
+	})
+}
+
+func (v *View) printRollbacks(w io.Writer) {
+	if len(v.Rollbacks) == 0 {
+		return
+	}
+	var list []string
+	for _, r := range v.Rollbacks {
+		list = append(list, fmt.Sprintf("%s (%v ago)", r.Account, (time.Duration(r.AgeMs)*time.Millisecond).Round(time.Second)))
+	}
+	fmt.Fprintf(w, "devices report that the cluster went back in time: %s\n", strings.Join(list, ", "))
+	fmt.Fprintln(w, "  If servers were put back to an older copy, what came after it is lost: see docs/operating/recovery.md. One device alone may be wrong.")
+}

@@ -1,0 +1,227 @@
+// Package status asks servers for their state, and judges it. It has parleyd status and health, and the warnings that
+// administrators get in the chat.
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+type statusFlags struct {
+	data, servers     string
+	json, watch, only bool
+	serversGiven      bool
+}
+
+// Command returns parleyd status.
+func Command(io cli.Stdio) *cobra.Command {
+	var f statusFlags
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the state of the cluster",
+		Long: "status asks all members, seen from here. It exits with 0 if all is well, 1 if the cluster works\n" +
+			"but something is wrong, 2 if there is no majority.\n\n" +
+			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.\n\n" +
+			"Versions, free disk, numbers of accounts, the state of erasure and the texts of warnings need a server's directory.\n" +
+			"Without --data it is looked for in $PARLEYD_DATA, ./parley-data and " + cli.ServiceData + ".",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			f.serversGiven = cmd.Flags().Changed("server")
+			return f.run(cmd.Context(), io)
+		},
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&f.data, "data", "", "ask the cluster of the server whose directory is `DIR`")
+	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","), "ask the cluster of these servers, as `HOST:PORT` with commas")
+	fl.BoolVar(&f.json, "json", false, "print one JSON object")
+	fl.BoolVar(&f.only, "only", false, "ask only the one server that --server or --data names")
+	fl.BoolVar(&f.watch, "watch", false, "show it again every second, until Ctrl+C")
+	return cmd
+}
+
+// whom gives the addresses to ask, and the keys for them. hint says what to do if none of them answers; it may be empty.
+func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
+	if f.data != "" && (!f.serversGiven || f.only) {
+		return f.serversOf(f.data)
+	}
+	if addresses, err = realnet.ServerAddresses(strings.Split(f.servers, ",")); err != nil {
+		return nil, keys, "", cli.Usage("--server: %v", err)
+	}
+	if f.data != "" { // behind NAT, this machine may reach its server only at an address that is no member's
+		members, keys, hint, err := f.serversOf(f.data)
+		return append(members, addresses...), keys, hint, err
+	}
+	find := cli.FindCluster
+	if f.only && !f.serversGiven { // any server that runs would hide one that does not
+		find = cli.FindServer
+	}
+	dir, notFound := find()
+	if f.serversGiven {
+		own, _ := realnet.ReadKeys(dir) // without them the details are missing, and status says so
+		if dir != "" && slices.ContainsFunc(addresses, func(a string) bool { _, member := own.Servers[a]; return member }) {
+			keys.StatusKey = own.StatusKey
+		}
+		return addresses, keys, "start the servers, or correct --server. " + cli.MovedRemedy, nil
+	}
+	if dir != "" && (dir == os.Getenv(cli.DataVariable) || realnet.Runs(dir)) {
+		return f.serversOf(dir)
+	}
+	// A directory whose server does not run may be a leftover, so servers at the default addresses come first.
+	if dir != "" && (f.only || Ask(ctx, addresses).Size == 0) {
+		return f.serversOf(dir)
+	}
+	if why := (*cli.Error)(nil); errors.As(notFound, &why) {
+		hint = why.Err.Error() + ": " + why.Hint
+	}
+	return addresses, keys, hint, nil
+}
+
+// serversOf is whom for a server's directory.
+func (f *statusFlags) serversOf(dir string) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
+	f.data = dir // for cli.CompleteHints
+	home, err := realnet.LoadHome(dir)
+	if err == nil {
+		keys, err = realnet.ReadKeys(dir)
+	}
+	if err != nil {
+		return nil, keys, "", cli.ExplainDataError(dir, err)
+	}
+	if err := realnet.MayServe(dir); errors.Is(err, realnet.ErrSuperseded) { // its addresses may be the successor's by now
+		return nil, keys, "", cli.ExplainDataError(dir, err)
+	}
+	if addresses = AddressesOf(home); f.only {
+		addresses = []string{home.Address(home.ID)}
+	}
+	if realnet.Runs(dir) {
+		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: " +
+			"check its log and the network, and that its process is not stopped", nil
+	}
+	return addresses, keys, "start it: " + cli.DirOf(dir).StartCommand() + ". " + cli.MovedRemedy, nil
+}
+
+func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
+	addresses, keys, hint, err := f.whom(ctx)
+	if err != nil {
+		return err
+	}
+	if f.only && len(addresses) != 1 {
+		return cli.Usage("--only asks one server: name it with --server HOST:PORT or --data DIR")
+	}
+	for {
+		view := f.look(ctx, addresses, keys, hint)
+		if err := view.print(io.Out, f.json); err != nil {
+			return err
+		}
+		if !f.watch {
+			return view.verdict()
+		}
+		select {
+		case <-ctx.Done():
+			return view.verdict()
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// statusView is a view of the cluster, or of one server.
+type statusView interface {
+	print(w io.Writer, asJSON bool) error
+	verdict() error
+}
+
+func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet.ClusterKeys, hint string) statusView {
+	if f.only {
+		v := AskOne(ctx, addresses[0], keys)
+		v.ifDown = hint
+		return v
+	}
+	v := AskWithKeys(ctx, addresses, keys)
+	v.ifNobody = hint
+	return v
+}
+
+// Ask asks the addresses, then whoever else they name as members.
+func Ask(ctx context.Context, addresses []string) *View {
+	return AskWithKeys(ctx, addresses, realnet.ClusterKeys{})
+}
+
+// AskWithKeys is Ask for a caller that knows the keys of the servers.
+func AskWithKeys(ctx context.Context, addresses []string, keys realnet.ClusterKeys) *View {
+	var refused, foreign []string
+	var cluster string
+	replies := map[uint64]*wire.StatusReply{}
+	asked, clocks := map[string]bool{}, map[uint64]clockOffset{}
+	for len(addresses) > 0 {
+		var next []string
+		answers, errs := AskEach(ctx, addresses, asked, keys)
+		for _, err := range errs {
+			if errors.As(err, new(*realnet.TLSError)) {
+				refused = append(refused, err.Error())
+			}
+		}
+		if cluster == "" {
+			cluster = commonCluster(answers)
+		}
+		for _, r := range answers {
+			if string(r.GetCluster()) != cluster {
+				foreign = append(foreign, fmt.Sprintf("%s answers for another cluster, %s %.2x", r.GetAddress(), r.GetClusterName(), r.GetCluster()))
+				continue
+			}
+			replies[r.GetId()], clocks[r.GetId()] = r.StatusReply, r.clock
+			for _, m := range r.GetMembers() {
+				if !asked[m.GetAddress()] && !slices.Contains(next, m.GetAddress()) {
+					next = append(next, m.GetAddress())
+				}
+			}
+		}
+		addresses = next
+	}
+	v := judge(replies, append(foreign, clockProblems(clocks)...)...)
+	v.noteClocks(clocks)
+	v.TLSErrors, v.Wrong = append(v.TLSErrors, refused...), append(v.Wrong, refused...)
+	return v
+}
+
+// commonCluster is the cluster of most of the answers; of equals, the first.
+func commonCluster(answers []Answer) (cluster string) {
+	count := map[string]int{}
+	for _, r := range answers {
+		id := string(r.GetCluster())
+		if count[id]++; count[id] > count[cluster] {
+			cluster = id
+		}
+	}
+	return cluster
+}
+
+// Answer is what a server said, and how its clock stood then.
+type Answer struct {
+	*wire.StatusReply
+	clock clockOffset
+}
+
+// AskEach asks the addresses for their status, and adds them to asked. It leaves out the answers that did not come.
+func AskEach(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]Answer, []error) {
+	ask := func(ctx context.Context, address string) (Answer, error) {
+		sent := time.Now()
+		r, err := keys.AskStatus(ctx, address)
+		return Answer{r, offsetOf(r.GetDateMs(), sent, time.Since(sent))}, err
+	}
+	answers, errs := askPatiently(ctx, ask, addresses, slices.Collect(maps.Keys(asked)))
+	for _, address := range addresses {
+		asked[address] = true
+	}
+	return slices.DeleteFunc(answers, func(a Answer) bool { return a.StatusReply == nil }), errs
+}

@@ -1,0 +1,450 @@
+package status
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// View is the cluster as it looks from here.
+type View struct {
+	Version int          `json:"v"`
+	Cluster string       `json:"cluster"`
+	ID      string       `json:"cluster_id"`
+	Up      int          `json:"up"`
+	Size    int          `json:"size"`
+	Leader  string       `json:"leader"` // empty: none that a majority follows
+	Term    uint64       `json:"term"`
+	LeadsMs int64        `json:"leader_for_ms"`
+	Index   uint64       `json:"index"`
+	Auth    string       `json:"auth"`
+	Login   string       `json:"login_policy"`
+	Health  string       `json:"health"` // ok, degraded, no majority
+	Members []MemberView `json:"members"`
+	Wrong   []string     `json:"problems"`
+	Level   uint32       `json:"feature_level"` // in force
+	Older   []string     `json:"older"`         // servers that do not know the newest level that another knows, or did not say so yet
+
+	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
+
+	Files *filesView `json:"files,omitempty"`
+
+	WebPush *pushView `json:"web_push,omitempty"`
+
+	Erasure *erasureView `json:"erasure,omitempty"`
+
+	Pages []pageView `json:"pages,omitempty"`
+
+	siteView
+
+	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
+	topics    map[string]string // of the members' problems, by text
+	leading   time.Duration
+	ifNobody  string // what to do if no server answers; empty: nothing is known
+}
+
+// MemberView is one server in a View.
+type MemberView struct {
+	ID       string `json:"id"`
+	Address  string `json:"address"`
+	Role     string `json:"role"`
+	State    string `json:"state"`
+	Term     uint64 `json:"term"`
+	Applied  uint64 `json:"applied"`
+	Durable  uint64 `json:"durable"`
+	Commit   uint64 `json:"commit"`
+	Behind   uint64 `json:"behind"`
+	FsyncUs  uint64 `json:"fsync_p99_us"`
+	Digest   string `json:"digest"`
+	Agrees   string `json:"digest_state"` // ok, differs, or empty: nobody else is at this index
+	Build    string `json:"version"`
+	Boot     uint64 `json:"boot"`
+	UptimeMs int64  `json:"uptime_ms"`
+	Feeds    uint64 `json:"feeds"`
+	Accounts uint64 `json:"accounts"`
+	Sessions uint64 `json:"sessions"`
+	Free     int64  `json:"free_bytes"` // on its disk, beyond the ballast; 0: not known
+	Space    string `json:"space"`      // ok; short: commands are refused; full: nothing is taken
+
+	Quarantine string `json:"quarantine,omitempty"`    // why its data is being fetched again
+	Mending    string `json:"mending,omitempty"`       // why parts of its log are
+	Aside      bool   `json:"before_repair,omitempty"` // its directory has a copy from before a repair
+
+	Key          string   `json:"key,omitempty"`
+	ClearClients []string `json:"clear_clients,omitempty"` // other machines that speak clear text to it
+
+	InsteadOf  string `json:"instead_of,omitempty"`  // a learner replaces this voter
+	NeverHeard bool   `json:"never_heard,omitempty"` // by any server that answers
+	HeardMs    int64  `json:"heard_ms,omitempty"`    // one that is down: since it was last heard
+
+	Backups *backupView  `json:"backups,omitempty"`
+	Files   *memberFiles `json:"files,omitempty"`
+
+	Erasure *memberErasure `json:"erasure,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
+
+	ClockAheadMs  int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
+	DetailsHidden bool  `json:"details_hidden,omitempty"` // version, feeds, accounts, sessions and free_bytes are not told
+
+	warningTopics, toldWarnings []string
+
+	push *pushView
+
+	unlinked bool // the leader has no link to it
+	leader   uint64
+	digest   row.Digest
+	differ   bool // it leads, and knows that nobody is known to be right
+}
+
+// judge makes one picture of what the members said.
+func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
+	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{}}
+	var first *wire.StatusReply
+	for _, r := range replies {
+		if first == nil || cmp.Or(cmp.Compare(r.GetMembersIndex(), first.GetMembersIndex()), cmp.Compare(r.GetTerm(), first.GetTerm()),
+			cmp.Compare(first.GetId(), r.GetId())) > 0 {
+			first = r
+		}
+	}
+	if first == nil {
+		v.Health = "no majority"
+		return v
+	}
+	v.Cluster, v.ID, v.Size = first.GetClusterName(), fmt.Sprintf("%x", first.GetCluster()), len(first.GetMembers())
+	v.Auth, v.Login = cli.Either(first.GetPolicy().GetOpenAuth(), "open", "password"), cli.Either(first.GetPolicy().GetMultiLogin(), "multi", "exclusive")
+	for _, m := range first.GetMembers() {
+		r := replies[m.GetId()]
+		v.Members = append(v.Members, describe(m, r))
+		if r != nil {
+			v.Up++
+			v.Index = max(v.Index, r.GetCommit())
+		}
+	}
+	v.findLeader(replies)
+	v.findOlder(replies)
+	v.findKeys(replies)
+	v.findLinks(replies)
+	v.findRollbacks(replies)
+	v.findPages(replies)
+	v.findDomain(replies)
+	v.findFiles(replies)
+	v.findPush()
+	v.Erasure = erasureOf(v.Members...)
+	v.compare()
+	v.weigh()
+	return v
+}
+
+func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
+	d := MemberView{ID: realnet.NodeName(raft.ID(m.GetId())), Address: m.GetAddress(), Role: "voter", State: "down"}
+	if m.GetLearner() || m.GetLeaving() {
+		d.Role = cli.Either(m.GetLearner(), "learner", "outgoing")
+	}
+	if old := m.GetInsteadOf(); old != 0 {
+		d.InsteadOf = realnet.NodeName(raft.ID(old))
+	}
+	if r == nil {
+		return d
+	}
+	d.State = [...]string{"follower", "candidate", "candidate", "leader"}[r.GetRole()&3]
+	if r.GetResigning() {
+		d.State = "leaving"
+	}
+	if d.Quarantine, d.differ = r.GetQuarantine(), r.GetDiverged(); d.Quarantine != "" {
+		d.State = "quarantined"
+	}
+	if d.Quarantine == replica.Joining {
+		d.State = "joining"
+	}
+	if d.Mending = r.GetMending(); d.Mending != "" {
+		d.State = "mending"
+	}
+	if b := r.GetBackups(); b != nil {
+		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
+	}
+	d.Files, d.push, d.Erasure = memberFilesOf(r), pushViewOf(d.ID, r), memberErasureOf(r)
+	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
+	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()
+	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
+	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
+	d.Feeds, d.Accounts, d.Sessions, d.leader = r.GetFeeds(), r.GetAccounts(), r.GetSessions(), r.GetLeader()
+	d.Free, d.Space = r.GetFree(), "ok"
+	switch {
+	case r.GetFull():
+		d.Space = "full"
+	case r.GetShortOfSpace():
+		d.Space = "short"
+	}
+	copy(d.digest[:], r.GetDigest())
+	d.Digest = d.digest.String()
+	return d
+}
+
+// findLeader believes a leader whom a majority names, in its own term.
+func (v *View) findLeader(replies map[uint64]*wire.StatusReply) {
+	for id, r := range replies {
+		if r.GetRole() != wire.Role_ROLE_LEADER {
+			continue
+		}
+		followers := 0
+		for _, m := range v.Members {
+			if m.Role == "voter" && m.State != "down" && m.leader == id && m.Term == r.GetTerm() {
+				followers++
+			}
+		}
+		if followers > v.voters()/2 {
+			v.Leader, v.Term = realnet.NodeName(raft.ID(id)), r.GetTerm()
+			v.leading = time.Duration(r.GetLeaderForMs()) * time.Millisecond
+			v.LeadsMs = r.GetLeaderForMs()
+		}
+	}
+}
+
+// findOlder asks the leader who is behind. One of the first version does not know; then those are that do not speak of levels.
+func (v *View) findOlder(replies map[uint64]*wire.StatusReply) {
+	var lead *wire.StatusReply
+	for id, r := range replies {
+		v.Level = max(v.Level, r.GetLevel(), uint32(chat.FirstLevel))
+		if realnet.NodeName(raft.ID(id)) == v.Leader {
+			lead = r
+		}
+	}
+	for _, m := range v.Members {
+		id, _ := realnet.ParseNode(m.ID)
+		r := replies[uint64(id)]
+		if slices.Contains(lead.GetBehind(), uint64(id)) || r != nil && r.GetLevel() == 0 {
+			v.Older = append(v.Older, m.ID)
+		}
+	}
+}
+
+// compare holds the digests of members that stand at one index against each other.
+func (v *View) compare() {
+	for i := range v.Members {
+		m := &v.Members[i]
+		if m.State == "down" {
+			continue
+		}
+		m.Behind = v.Index - min(v.Index, m.Applied)
+		for j := range v.Members {
+			o := &v.Members[j]
+			if i == j || o.State == "down" || o.Durable != m.Durable || m.Quarantine+o.Quarantine != "" {
+				continue
+			}
+			if o.digest != m.digest {
+				m.Agrees = "differs"
+			} else if m.Agrees == "" {
+				m.Agrees = "ok"
+			}
+		}
+	}
+}
+
+// problems lists what is wrong with one server.
+func (m *MemberView) problems(leads bool) (list []problem) {
+	add := func(topic, text string) { list = append(list, problem{m.ID + " " + topic, text}) }
+	if m.State == "down" {
+		add("down", m.ID+" does not answer at "+m.Address)
+	}
+	switch m.Space {
+	case "short":
+		add("disk", "the disk of "+m.ID+" is filling up: as leader it refuses messages. Make room there")
+	case "full":
+		add("disk", "the disk of "+m.ID+" is full: it takes nothing new. Make room there")
+	}
+	if m.Mending != "" {
+		add("repair", fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
+	}
+	if m.State == "joining" {
+		add("joining", m.ID+" is new, and still fetches the data")
+	} else if m.Quarantine != "" {
+		add("repair", fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
+	}
+	if m.Aside && m.Mending+m.Quarantine == "" {
+		add("repair", m.ID+" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
+	}
+	if m.differ && leads {
+		add("data", "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
+	}
+	if m.Agrees == "differs" {
+		add("data", fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
+	}
+	for i, warning := range m.Warnings {
+		switch text := m.ID + ": " + warning; {
+		case i >= len(m.warningTopics):
+			add(subject(warning), text)
+		case strings.HasPrefix(m.warningTopics[i], "cluster "): // one server reports it for all, and another may take over
+			list = append(list, problem{m.warningTopics[i], text})
+		default:
+			add(m.warningTopics[i], text)
+		}
+	}
+	for _, text := range m.backupProblems() {
+		add("backups", text)
+	}
+	m.fileProblems(add)
+	return append(list, m.erasureProblems(leads)...)
+}
+
+// margin says how many more servers may fail. Only voters that can store a message count.
+func (v *View) margin() string {
+	voters, able, roomy := 0, 0, false
+	for _, m := range v.Members {
+		if m.Role != "voter" {
+			continue
+		}
+		voters++
+		if m.State != "down" && m.State != "mending" && !m.unlinked && m.Space != "full" {
+			able++
+			roomy = roomy || m.Space == "ok"
+		}
+	}
+	if spare := able - (voters/2 + 1); spare >= 0 && roomy {
+		return fmt.Sprintf("can lose %d more", spare)
+	}
+	return "takes no new messages: too few servers can store them"
+}
+
+func (v *View) weigh() {
+	v.topics = map[string]string{}
+	for _, m := range v.Members {
+		for _, p := range m.problems(m.ID == v.Leader) {
+			v.Wrong, v.topics[p.text] = append(v.Wrong, p.text), p.topic
+		}
+	}
+	switch {
+	case v.Leader == "":
+		v.Health = "no majority"
+	case len(v.Wrong) > 0:
+		v.Health = "degraded"
+	default:
+		v.Health = "ok"
+	}
+}
+
+func (v *View) verdict() error {
+	switch {
+	case v.Health == "no majority" && len(v.TLSErrors) > 0:
+		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(v.Wrong, "; ")), "check the addresses, and that each server runs in its own directory")
+	case v.Size == 0:
+		return cli.Fail(cli.ExitNoQuorum, errors.New("no server answers"),
+			cmp.Or(v.ifNobody, "parleyd dev starts three on this machine; --server names others"))
+	case v.Health == "no majority":
+		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"}, v.Wrong...)
+		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), v.leaderRemedy())
+	case v.Health == "degraded":
+		return &cli.Error{Code: cli.ExitNo, Err: errors.New(strings.Join(v.Wrong, "; "))}
+	}
+	return nil
+}
+
+// leaderRemedy is for a cluster without a leader. It names recover only if too few voters answer to elect one.
+func (v *View) leaderRemedy() string {
+	up := 0
+	for _, m := range v.Members {
+		if m.Role == "voter" && m.State != "down" {
+			up++
+		}
+	}
+	if up > v.voters()/2 {
+		return "a majority runs, so ask again in a few seconds. If there is still no leader, start the servers that are down, " +
+			"and read the logs of the others. " + cli.MovedRemedy
+	}
+	return "start the servers that are down. " + cli.MovedRemedy + ". " + cli.MajorityRemedy
+}
+
+func (v *View) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return json.NewEncoder(w).Encode(v)
+	}
+	if v.Size == 0 {
+		return nil
+	}
+	leader := "no leader"
+	if v.Leader != "" {
+		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leading.Round(time.Second))
+	}
+	fmt.Fprintf(w, "cluster %s %.4s   %d of %d up   %s   index %d   auth %s   login %s\n",
+		v.Cluster, v.ID, v.Up, v.Size, leader, v.Index, v.Auth, v.Login)
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE\tAPPLIED\tBEHIND\tFSYNC p99\tFREE\tDIGEST\tVERSION")
+	for _, m := range v.Members {
+		if m.State == "down" {
+			fmt.Fprintf(t, "%s\t%s\t%s\tdown\t-\t-\t-\t-\t-\t-\n", m.ID, m.Address, m.Role)
+			continue
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%.1f ms\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State,
+			m.Applied, m.Behind, float64(m.FsyncUs)/1000, freeText(m), digestText(m), m.Build)
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	if v.Leader != "" {
+		fmt.Fprintln(w, v.margin())
+	}
+	v.printFiles(w)
+	v.WebPush.print(w)
+	v.Erasure.print(w, "all servers")
+	v.printBackups(w)
+	for _, m := range v.Members {
+		m.printClock(w)
+	}
+	v.printKeys(w)
+	v.printRollbacks(w)
+	v.printPages(w)
+	v.printDomain(w, false)
+	if slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.DetailsHidden }) {
+		fmt.Fprintln(w, detailsHint)
+	}
+	return v.printLevel(w)
+}
+
+const detailsHint = "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR on a server shows them"
+
+// printLevel says what new features wait for.
+func (v *View) printLevel(w io.Writer) (err error) {
+	switch {
+	case len(v.Older) > 0:
+		_, err = fmt.Fprintf(w, "older version, or not heard yet: %s. New features wait until all run the new one\n", strings.Join(v.Older, ", "))
+	case v.Leader != "" && v.Level < uint32(chat.NewestLevel):
+		_, err = fmt.Fprintf(w, "feature level %d is in force. Level %d waits for parleyd upgrade, once all servers run a version that knows it\n", v.Level, chat.NewestLevel)
+	}
+	return err
+}
+
+func freeText(m MemberView) string {
+	switch {
+	case m.Space != "ok":
+		return strings.ToUpper(m.Space)
+	case m.DetailsHidden:
+		return wire.Hidden
+	case m.Free <= 0:
+		return "?"
+	}
+	return cli.Size(m.Free).Rounded()
+}
+
+func digestText(m MemberView) string {
+	switch m.Agrees {
+	case "ok":
+		return fmt.Sprintf("ok at %d", m.Durable)
+	case "differs":
+		return fmt.Sprintf("DIFFERS at %d", m.Durable)
+	}
+	return fmt.Sprintf("%.4s at %d", m.Digest, m.Durable)
+}

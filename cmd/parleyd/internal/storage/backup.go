@@ -1,0 +1,498 @@
+// Package storage has the commands that work on a server's data: backup, recover, confirm-restore, verify, condemn, log and files.
+// It also makes the scheduled backups of a running server.
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/progress"
+)
+
+// BackupCommand returns parleyd backup.
+func BackupCommand(io cli.Stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup",
+		Short: "Make, check and restore backups",
+		Long: "A backup holds accounts, messages, files, devices and settings as they were at one moment. The\n" +
+			"cluster's secret is not in it, but password hashes, all messages and the private keys of the domain\n" +
+			"and of Web Push are: keep it secret. It also keeps what is erased after it was made.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newBackupCreate(io), newBackupVerify(io), newBackupRestore(io), newBackupSchedule(io))
+	return cmd
+}
+
+// creation is how a backup is made.
+type creation struct {
+	file, data, scratch string
+	damaged, alone      bool
+	scheduled           bool      // serve asks
+	err                 io.Writer // standard error
+	missing             []string  // from the backup of a damaged server
+	files               fileTally // of a backup that has them inside
+}
+
+func newBackupCreate(io cli.Stdio) *cobra.Command {
+	var c creation
+	cmd := &cobra.Command{
+		Use:   "create FILE --data DIR",
+		Short: "Write a backup, and verify it",
+		Long: "create asks the server that runs in DIR, which goes on serving; the backup has everything that was\n" +
+			"acknowledged before. If none runs there, it reads the server's files, changes nothing, and says how far its data goes.\n" +
+			"A server that runs needs a majority; --alone reads its files instead. FILE is - for standard output.\n\n" +
+			"The files that people have sent are in it too. Those that this server lacks come from the others, or from the bucket.\n" +
+			"If one cannot be fetched and is not known to be lost, create writes the backup without it, lists it, and exits with 1.",
+		Args: cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c.file, c.err = args[0], io.Err
+			return c.run(cmd.Context(), io)
+		},
+	}
+	cmd.Flags().StringVar(&c.data, "data", "", "`DIR` is the server's directory")
+	cmd.Flags().BoolVar(&c.damaged, "damaged", false, "back up what is intact in a damaged server that is stopped, and list the rest in FILE.missing.txt")
+	cmd.Flags().BoolVar(&c.alone, "alone", false, "back up what this server has, without asking a majority; another server may have more")
+	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "make a scheduled backup")
+	_ = cmd.Flags().MarkHidden("scheduled") // for serve
+	ScratchFlag(cmd, &c.scratch, "beside FILE")
+	return cmd
+}
+
+func (c *creation) run(ctx context.Context, io cli.Stdio) error {
+	if c.data == "" {
+		return cli.Usage("backup create needs --data DIR")
+	}
+	home, err := realnet.LoadHome(c.data)
+	if err != nil {
+		return cli.ExplainDataError(c.data, err)
+	}
+	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
+	if bucket.IsURL(c.file) {
+		return c.toBucket(ctx, io, home)
+	}
+	if c.file == "-" {
+		if out, is := io.Out.(*os.File); is && term.IsTerminal(int(out.Fd())) {
+			return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "name a file, or use a pipe. With ssh, leave out -t")
+		}
+		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error {
+			if err := c.create(ctx, io, home, own, c.standardOutput(ctx, io)); err != nil {
+				return err
+			}
+			return cmp.Or(c.report(io, c.file), c.reportFiles(io))
+		})
+	}
+	if c.scheduled {
+		return c.toFolder(ctx, io, home)
+	}
+	beside, err := FolderFor(c.file)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(mustNotExist(c.file), c.mustNotExist(c.file)); err != nil {
+		return err
+	}
+	return InScratch(ctx, "choose another place for the backup", []string{beside}, func(own string) error { return c.toFile(ctx, io, home, own) })
+}
+
+// toFolder makes a scheduled backup, and its folder if need be. Its temporary data has the same place each time, so it removes what kill -9 has left.
+func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+	dir := filepath.Dir(c.file)
+	work := filepath.Join(dir, "."+backupPrefix(home)+"work")
+	_ = os.RemoveAll(work) // if that fails, the next steps tell why
+	if err := os.MkdirAll(work, 0o700); err != nil {
+		return fmt.Errorf("cannot write in %s: %w", dir, cmp.Or(errors.Unwrap(err), err))
+	}
+	defer os.RemoveAll(work)
+	err := c.toShared(ctx, io, home, work, c.sharedDirectory(dir, home), filepath.Base(c.file), c.publish)
+	if realnet.DiskFull(err) {
+		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", dir,
+			cli.Size(4*DirSize(filepath.Join(c.data, "store"))).Rounded())
+	}
+	return err
+}
+
+func (c *creation) toFile(ctx context.Context, io cli.Stdio, home *realnet.Home, own string) error {
+	err := c.create(ctx, io, home, own, func(draft string, b *backup.Backup) (err error) {
+		if len(b.Files) > 0 {
+			if draft, err = c.withFiles(ctx, b, own); err != nil {
+				return err
+			}
+		}
+		if err := c.publish(draft); err != nil {
+			return err
+		}
+		describeBackup(io.Out, c.file, b)
+		describeFiles(io.Out, c.files)
+		return c.report(io, c.file)
+	})
+	if err != nil {
+		return err
+	}
+	return c.reportFiles(io)
+}
+
+func (c *creation) publish(draft string) error {
+	if err := Publish(draft, c.file); err != nil {
+		return fmt.Errorf("rename the finished backup: %w", err)
+	}
+	return nil
+}
+
+// create writes a backup of the rows into the directory own, verifies it, and has it delivered.
+func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home, own string, deliver func(draft string, b *backup.Backup) error) error {
+	defer c.holdFiles()()
+	draft, scratch := filepath.Join(own, "backup"), cmp.Or(c.scratch, own)
+	end, err := c.write(ctx, home, draft, scratch)
+	if err != nil {
+		if at := new(fs.PathError); errors.As(err, &at) && at.Path == draft { // there is no room for the backup itself
+			scratch = own
+		}
+		return scratchError(err, scratch, 2*DirSize(filepath.Join(c.data, "store")))
+	}
+	b, done, err := openBackup(ctx, draft, draft)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := trialRestore(ctx, b, scratch); err != nil {
+		return scratchError(err, scratch, 3*int64(b.Head.Size))
+	}
+	if err := deliver(draft, b); err != nil {
+		return err
+	}
+	fmt.Fprint(io.Err, end)
+	return nil
+}
+
+func mustNotExist(file string) error {
+	_, err := os.Lstat(file)
+	switch {
+	case err == nil:
+		return cli.Misconfigured(fmt.Errorf("%s exists", file), "backups are never written over; choose another name")
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	return nil
+}
+
+// write has the server write its rows to a file, or reads what it holds if none runs, and says where that ends.
+func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch string) (end string, err error) {
+	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	take := func(s replica.Snapshot, from io.Reader) error {
+		line := progress.From(ctx)
+		defer line.Start("writing the backup", int64(s.Size), progress.Bytes)()
+		return backup.Write(f, home, s, line.Reader(from), time.Now())
+	}
+	if c.damaged {
+		return "", errors.Join(c.salvage(ctx, scratch, take), f.Sync())
+	}
+	end, err = c.fetch(ctx, home, scratch, take)
+	return end, errors.Join(err, f.Sync())
+}
+
+// Publish gives the draft its name. Unlike a rename, a link replaces nothing; some file systems have none.
+func Publish(draft, file string) error {
+	err := os.Link(draft, file)
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		var place *os.File
+		if place, err = os.OpenFile(file, os.O_CREATE|os.O_EXCL, 0o600); err == nil {
+			if err = errors.Join(place.Close(), os.Rename(draft, file)); err != nil {
+				err = errors.Join(err, os.Remove(file)) // an empty file would look like a backup
+			}
+		}
+	}
+	return errors.Join(err, setup.SyncDir(filepath.Dir(file)))
+}
+
+// standardOutput delivers a backup there, and all words to standard error.
+func (c *creation) standardOutput(ctx context.Context, std cli.Stdio) func(draft string, b *backup.Backup) error {
+	return func(draft string, b *backup.Backup) error {
+		f, err := os.Open(draft)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if len(b.Files) > 0 {
+			err = c.streamWhole(ctx, std.Out, b, filepath.Dir(draft))
+		} else {
+			err = CopyUntil(ctx, std.Out, f)
+		}
+		if err != nil {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("write the backup to standard output: %w", err), "what was written is not a whole backup: delete it")
+		}
+		describeBackup(std.Err, "standard output", b)
+		describeFiles(std.Err, c.files)
+		return nil
+	}
+}
+
+// CopyUntil copies until ctx ends, and syncs a regular file: some disks say only then that they are full.
+func CopyUntil(ctx context.Context, to io.Writer, from io.Reader) error {
+	copied := make(chan error, 1)
+	go func() { // nothing ends a wait for a terminal or a pipe but its other side, or the end of the process
+		_, err := io.Copy(to, from)
+		if f, is := to.(*os.File); is && err == nil {
+			if info, unknown := f.Stat(); unknown == nil && info.Mode().IsRegular() {
+				err = f.Sync()
+			}
+		}
+		copied <- err
+	}()
+	select {
+	case err := <-copied:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// DirSize returns the bytes of all regular files below a directory.
+func DirSize(data string) (n int64) {
+	_ = filepath.WalkDir(data+"/", func(_ string, e fs.DirEntry, err error) error { // what cannot be seen does not count
+		if err == nil && e.Type().IsRegular() {
+			if info, err := e.Info(); err == nil {
+				n += info.Size()
+			}
+		}
+		return nil
+	})
+	return n
+}
+
+// openBackup opens a backup, which people know by name, and checks it. What is returned with it closes the file.
+func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(f, info.Size()), progress.Share)() // their sum, then each row
+	b, err := backup.Read(interruptible{ctx, f}, info.Size())
+	if err != nil {
+		return nil, nil, errors.Join(cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), "nothing was changed"), f.Close())
+	}
+	return b, func() { _ = f.Close() }, nil
+}
+
+// withBackup has do work with a backup that was found good. What comes from standard input is kept in scratch meanwhile.
+func withBackup(ctx context.Context, std cli.Stdio, file, scratch string, do func(*backup.Backup) error) error {
+	if bucket.IsURL(file) {
+		return withBucketBackup(ctx, file, scratch, do)
+	}
+	if file != "-" {
+		b, done, err := openBackup(ctx, file, file)
+		if err != nil {
+			return err
+		}
+		defer done()
+		return do(b)
+	}
+	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
+		kept := filepath.Join(own, "backup")
+		f, err := os.OpenFile(kept, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(CopyUntil(ctx, f, std.In), f.Close()); err != nil {
+			return scratchError(fmt.Errorf("read the backup from standard input: %w", err), own, 4*DirSize(own))
+		}
+		b, done, err := openBackup(ctx, kept, "standard input")
+		if err != nil {
+			return err
+		}
+		defer done()
+		return do(b)
+	})
+}
+
+func describeBackup(w io.Writer, file string, b *backup.Backup) {
+	h := &b.Head
+	fmt.Fprintf(w, "%s: cluster %s %.8s, epoch %d, by %s at %s\n", file, h.Name, h.Cluster, h.Epoch, h.Node,
+		h.Taken.Format(time.RFC3339))
+	fmt.Fprintf(w, "index %d, digest %v, backup %.12s\n", h.Index, h.Digest, b.Sum)
+	var parts []string
+	for i, t := range replica.Catalogue() {
+		if !t.Later || b.Rows[i] > 0 {
+			parts = append(parts, fmt.Sprintf("%s %d", t.Name, b.Rows[i]))
+		}
+	}
+	fmt.Fprintf(w, "rows: %s\n", strings.Join(parts, ", "))
+	fmt.Fprintln(w, "verified: restored into a scratch directory, with the same digest")
+}
+
+func newBackupVerify(io cli.Stdio) *cobra.Command {
+	var scratch string
+	var sources []string
+	cmd := &cobra.Command{
+		Use:   "verify FILE",
+		Short: "Check that a backup is intact and can be restored",
+		Long: "verify restores a backup's rows into a directory that is removed again, and compares. It hashes each of its files, and\n" +
+			"lists those that are missing or damaged. FILE is - for standard input, or the URL of a backup in a bucket.",
+		Args: cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return verifyBackup(cmd.Context(), io, args[0], scratch, sources)
+		},
+	}
+	sourcesFlag(cmd, &sources)
+	ScratchFlag(cmd, &scratch, "beside FILE, else the system's temporary directory")
+	return cmd
+}
+
+func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
+	places := []string{scratch}
+	if scratch == "" {
+		places = []string{filepath.Dir(file), os.TempDir()}
+	}
+	return withBackup(ctx, io, file, scratch, func(b *backup.Backup) error {
+		return InScratch(ctx, ScratchRemedy, places, func(own string) error {
+			if err := trialRestore(ctx, b, own); err != nil {
+				return scratchError(err, filepath.Dir(own), 3*int64(b.Head.Size))
+			}
+			describeBackup(io.Out, file, b)
+			return verifyFiles(ctx, io, file, b, sources)
+		})
+	})
+}
+
+// restoration is how a founder is made of a backup.
+type restoration struct {
+	setup.Founder
+	scratch      string
+	sources      []string // of files, beyond the backup's own
+	damaged      bool
+	withoutFiles bool
+}
+
+func newBackupRestore(io cli.Stdio) *cobra.Command {
+	var f restoration
+	cmd := &cobra.Command{
+		Use:   "restore FILE --name n1 --peers n1=HOST:PORT",
+		Short: "Make a server of a new cluster that begins with a backup",
+		Long: "restore makes the directory of one founder of a new cluster, with a new id and secret. All founders\n" +
+			"begin with the same backup: the first prints a token, the others are made with it.\n\n" +
+			"  parleyd backup restore FILE --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
+			"  parleyd backup restore FILE --name n2 --cluster -      (asks for the token)\n\n" +
+			"Stop the old cluster first: its servers cannot talk to the new one, and clients that go on with it\n" +
+			"go on in another history. FILE is - for standard input, or the URL of a backup in a bucket.\n\n" +
+			"A restore brings back all that was erased or taken back after the backup was made. A retention in the backup is in\n" +
+			"force again from the first start.\n\n" +
+			"A scheduled backup has its files in the folder parley-files beside it. Files that are missing or damaged are listed,\n" +
+			"and the rest is restored.",
+		Args: cli.OneFile,
+		RunE: func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, io, &f, args[0]) },
+	}
+	f.AddFlags(cmd)
+	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default as the backup says)")
+	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "accept a backup that is cut off among its files, and restore the files that it still has")
+	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false, "leave the files out, if they are in a bucket or do not fit; parleyd files import adds them later")
+	sourcesFlag(cmd, &f.sources)
+	cmd.Flags().StringVar(&f.scratch, "scratch", "", "`DIR` for a backup from standard input or a bucket, while it is read (default the system's temporary directory)")
+	return cmd
+}
+
+func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string) error {
+	if file == "-" && f.Token == "-" {
+		return cli.Usage("the backup and the token cannot both come from standard input")
+	}
+	if f.withoutFiles && len(f.sources) > 0 {
+		return cli.Usage("--files and --without-files exclude each other")
+	}
+	return withBackup(cmd.Context(), io, file, f.scratch, func(b *backup.Backup) error {
+		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort), "nothing was changed. Copy it again; if there is no better one, add --damaged")
+		}
+		from, err := backupSources(cmd.Context(), file, b, f.sources)
+		defer from.close()
+		if err != nil {
+			return err
+		}
+		return f.Found(cmd, io, setup.Founding{
+			Command: "parleyd backup restore FILE --name NAME",
+			Birth: func(members []realnet.Member) (realnet.Birth, error) {
+				birth, err := b.BirthAt(cmp.Or(f.Cluster, b.Head.Name), members, time.Now())
+				if err != nil {
+					return birth, cli.Usage("--peers: %v", err)
+				}
+				return birth, nil
+			},
+			Create: func(dir string, h realnet.Home) error {
+				var files fileTally
+				var err error
+				if f.withoutFiles {
+					err = restoreWithoutFiles(cmd.Context(), b, dir, h)
+				} else {
+					files, err = restoreWithFiles(cmd.Context(), b, dir, h, from)
+				}
+				if err != nil {
+					return setup.ExplainNotMade(dir, err, "restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
+				}
+				fmt.Fprintf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
+				reportErasedSince(io.Err, dir, b)
+				if f.withoutFiles {
+					reportLeftOut(io.Err, dir, b)
+				}
+				reportRestored(io.Err, dir, b, files)
+				if h.Settings.BackupEverySec == 0 {
+					fmt.Fprintln(io.Err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
+				}
+				if hasDomain(b) {
+					fmt.Fprintln(io.Err, "the server will serve the backup's domain on port 443. For a drill, start it with --web off")
+				}
+				if f.Token == "" && !cmd.Flags().Changed("peers") {
+					fmt.Fprintf(io.Err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
+						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", setup.DefaultPeers, shell.Path(dir), f.Name)
+				}
+				if f.Token == "" {
+					fmt.Fprintln(io.Err, "the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
+						cli.DirOf(dir).Command("parleyd invite --no-code")+"  prints")
+				}
+				return nil
+			},
+		})
+	})
+}
+
+// reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later, so it says that always.
+func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
+	fmt.Fprintf(w, "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
+		"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n", b.Head.Taken.Format(time.RFC3339))
+	if hasRows(b, "retention") {
+		fmt.Fprintf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
+			"This shows it then: %s\n", cli.DirOf(dir).Command("parleyd retention"))
+	}
+}
+
+// hasDomain says that a cluster which begins with the backup serves a domain.
+func hasDomain(b *backup.Backup) bool { return hasRows(b, "domain") }
+
+func hasRows(b *backup.Backup, table string) bool {
+	return b.Rows[slices.IndexFunc(replica.Catalogue(), func(t *row.Table) bool { return t.Name == table })] > 0
+}

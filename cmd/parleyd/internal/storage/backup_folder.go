@@ -1,0 +1,344 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/bucket"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/realnet"
+	"parley/realnet/backup"
+)
+
+// backupFolder is what one server knows of the folder that has its scheduled backups. Other servers and clusters may share it:
+// each file is named after its cluster, server and time.
+type backupFolder struct {
+	backupStorage
+	home   *realnet.Home
+	prefix string            // of the names that this server gives
+	own    map[string]string // cluster ids by prefix: this server's, and those that its directory had before a recover
+
+	files     []*backupFile // those with a prefix in own, newest first
+	inherited []string      // the names of other backups of the clusters that this one was made from, and of a lost future
+}
+
+// backupStorage holds a folder of backups: a directory, or a bucket.
+type backupStorage interface {
+	path(name string) string                            // as people and backup create name the file
+	entries(ctx context.Context) ([]fs.FileInfo, error) // at least those that end with .backup
+	readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error)
+	rename(ctx context.Context, info fs.FileInfo, to string) error
+	remove(ctx context.Context, name string) error
+}
+
+// backupFile is a file that is named like a backup of this server.
+type backupFile struct {
+	name, prefix string
+	at           time.Time   // as its name says
+	info         fs.FileInfo // of the file itself, if it is a link
+
+	readAt  time.Time // zero: not read since it last changed
+	head    backup.Head
+	bad     error // what reading found
+	foreign bool  // it is intact, and another server's
+}
+
+const backupTime = "20060102T150405Z"
+
+var backupName = regexp.MustCompile(`^(parley-([0-9a-f]{8})-n\d+-)(\d{8}T\d{6}Z)\.backup$`)
+
+func backupPrefix(h *realnet.Home) string {
+	return fmt.Sprintf("parley-%.4x-%s-", h.Cluster, realnet.NodeName(h.ID))
+}
+
+// spareEarlier is remembered by a server that must not delete backups from before a recover.
+const spareEarlier = "spare-earlier-backups"
+
+func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
+	f := &backupFolder{backupStorage: backupDirectory(dir), home: home, prefix: backupPrefix(home)}
+	f.own = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
+	if at, err := bucket.Parse(dir); err == nil { // there the backups of earlier clusters always stay
+		f.backupStorage = backupBucket{bucket.Open(at, bucket.CredentialsOf(data))}
+		return f
+	}
+	if r, err := setup.Recall(data); err != nil || r[spareEarlier] != "" {
+		return f
+	}
+	entries, _ := os.ReadDir(data) // without them, earlier backups are only named and never deleted
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "before-recover-") {
+			if old, err := realnet.LoadHome(filepath.Join(data, e.Name())); err == nil {
+				f.own[backupPrefix(old)] = hex.EncodeToString(old.Cluster[:])
+			}
+		}
+	}
+	return f
+}
+
+func (f *backupFolder) nameAt(at time.Time) string {
+	return f.prefix + at.UTC().Format(backupTime) + ".backup"
+}
+
+func (f *backupFolder) inBucket() bool {
+	_, is := f.backupStorage.(backupBucket)
+	return is
+}
+
+// find returns nil if there is no such file.
+func (f *backupFolder) find(name string) *backupFile {
+	for _, b := range f.files {
+		if b.name == name {
+			return b
+		}
+	}
+	return nil
+}
+
+// list finds the files that are there. What is known of a file stays, unless it has changed.
+func (f *backupFolder) list(ctx context.Context) error {
+	entries, err := f.entries(ctx)
+	if err != nil && f.inBucket() { // a bucket that cannot be reached has lost nothing
+		return err
+	}
+	known := map[string]*backupFile{}
+	for _, b := range f.files {
+		known[b.name] = b
+	}
+	f.files, f.inherited = nil, nil
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), f.prefix) && strings.HasSuffix(e.Name(), lostFuture) {
+			f.inherited = append(f.inherited, e.Name())
+		}
+		parts := backupName.FindStringSubmatch(e.Name())
+		if parts == nil {
+			continue
+		}
+		if f.own[parts[1]] == "" {
+			if _, is := f.ancestor(parts[2]); is {
+				f.inherited = append(f.inherited, e.Name())
+			}
+			continue
+		}
+		at, undated := time.Parse(backupTime, parts[3])
+		if undated != nil {
+			continue
+		}
+		b := known[e.Name()]
+		if b == nil || b.info.Size() != e.Size() || b.info.Mode() != e.Mode() || !b.info.ModTime().Equal(e.ModTime()) {
+			b = &backupFile{name: e.Name(), prefix: parts[1], at: at, info: e}
+		}
+		f.files = append(f.files, b)
+	}
+	slices.SortFunc(f.files, f.newestFirst)
+	return err
+}
+
+// ancestor finds a cluster that this one was made from, by the beginning of its id.
+func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
+	for _, a := range f.home.Ancestors {
+		if strings.HasPrefix(a.Cluster, id) {
+			return a, true
+		}
+	}
+	return realnet.Ancestor{}, false
+}
+
+// read checks that a file is whole, and is the backup that its name says. It was restored once, when it was made.
+func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
+	b.readAt, b.foreign = now, false
+	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil {
+		if errors.As(b.bad, new(unreadError)) {
+			b.readAt = time.Time{}
+		}
+		return
+	}
+	switch h := &b.head; {
+	case h.Cluster != f.own[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
+		b.foreign, b.bad = true, fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
+	case h.Taken.Before(b.at):
+		b.bad = fmt.Errorf("it holds an older backup, of %s", h.Taken.Format(time.RFC3339))
+	}
+}
+
+// fault says why a file does not count as a backup. It is empty if nothing is known against it.
+func (b *backupFile) fault(now time.Time) string {
+	switch {
+	case b == nil:
+		return "it is gone"
+	case b.bad != nil:
+		return b.bad.Error()
+	case b.at.After(now):
+		return "it is dated in the future: check the clock"
+	}
+	return ""
+}
+
+func (b *backupFile) good(now time.Time) bool { return b.fault(now) == "" && !b.readAt.IsZero() }
+
+// newestGood returns nil if this cluster has no good backup here.
+func (f *backupFolder) newestGood(now time.Time) *backupFile {
+	for _, b := range f.files {
+		if b.prefix == f.prefix && b.good(now) {
+			return b
+		}
+	}
+	return nil
+}
+
+// spared gives the prefixes from before a recover whose backups must stay. One of them holds something that this cluster lacks,
+// or came after the recover: then this directory was a copy, and the original still makes backups.
+func (f *backupFolder) spared() map[string]bool {
+	spared := map[string]bool{}
+	for _, b := range f.files {
+		fork, _ := f.ancestor(f.own[b.prefix])
+		if b.prefix != f.prefix && (b.readAt.IsZero() || b.head.Index > fork.Index || b.at.After(time.UnixMilli(int64(f.home.Epoch)))) {
+			spared[b.prefix] = true
+		}
+	}
+	return spared
+}
+
+// lostFuture ends the name of a backup that holds what the cluster has lost by going back in time. It is never deleted.
+const lostFuture = ".before-rollback.backup"
+
+// setAsideLostFuture renames the backups that are further in the log than a later one. The log will pass them again, so only
+// their names can keep them.
+func (f *backupFolder) setAsideLostFuture(ctx context.Context, now time.Time) (err error) {
+	lowest := uint64(math.MaxUint64)
+	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
+		if b.prefix != f.prefix || !b.good(now) {
+			return false
+		}
+		if lowest = min(lowest, b.head.Index); b.head.Index == lowest {
+			return false
+		}
+		err = errors.Join(err, f.rename(ctx, b.info, strings.TrimSuffix(b.name, ".backup")+lostFuture))
+		return true
+	})
+	return err
+}
+
+// prune deletes the files that are older than the newest keep good backups.
+func (f *backupFolder) prune(ctx context.Context, keep int, now time.Time) (err error) {
+	if err := f.setAsideLostFuture(ctx, now); err != nil {
+		return err
+	}
+	spared := f.spared()
+	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
+		switch {
+		case spared[b.prefix] || b.foreign || b.readAt.IsZero():
+		case keep == 0:
+			failed := f.remove(ctx, b.name)
+			err = cmp.Or(err, failed)
+			return failed == nil
+		case b.good(now):
+			keep--
+		}
+		return false
+	})
+	return err
+}
+
+// notes names the files that somebody might take for good backups, or expect to be deleted.
+func (f *backupFolder) notes(now time.Time) (notes []string) {
+	spared, stay := f.spared(), slices.Clone(f.inherited)
+	var bad []string
+	for _, b := range f.files {
+		if why := b.fault(now); why != "" {
+			bad = append(bad, fmt.Sprintf("%s does not count: %s", f.path(b.name), why))
+		} else if spared[b.prefix] {
+			stay = append(stay, b.name)
+		}
+	}
+	if len(bad) > 0 {
+		notes = append(notes, bad[0]+andMore(len(bad)-1))
+	}
+	if len(stay) > 0 {
+		notes = append(notes, "--backup-keep does not delete these from before a restore, recover or rollback: "+f.path(stay[0])+andMore(len(stay)-1))
+	}
+	return notes
+}
+
+// newestFirst orders backups. Within one second, the present cluster's is newer than one from before a recover.
+func (f *backupFolder) newestFirst(a, b *backupFile) int {
+	byCluster := cmp.Compare(a.name, b.name)
+	switch f.prefix {
+	case a.prefix:
+		byCluster = -1
+	case b.prefix:
+		byCluster = 1
+	}
+	return cmp.Or(b.at.Compare(a.at), byCluster)
+}
+
+func andMore(n int) string { return cli.Either(n == 0, "", fmt.Sprintf(" (and %d more)", n)) }
+
+// backupDirectory is the backupStorage of a path.
+type backupDirectory string
+
+func (d backupDirectory) path(name string) string { return filepath.Join(string(d), name) }
+
+func (d backupDirectory) entries(context.Context) (list []fs.FileInfo, err error) {
+	entries, err := os.ReadDir(string(d))
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), ".backup") {
+			continue
+		}
+		if info, gone := os.Stat(d.path(e.Name())); gone == nil {
+			list = append(list, info)
+		}
+	}
+	return list, err
+}
+
+func (d backupDirectory) readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error) {
+	if !info.Mode().IsRegular() { // to open a pipe would wait for ever
+		return backup.Head{}, errors.New("it is not a regular file")
+	}
+	file, err := os.Open(d.path(info.Name()))
+	if err != nil {
+		return backup.Head{}, err
+	}
+	defer file.Close()
+	return backup.ReadHead(interruptible{ctx, file}, info.Size())
+}
+
+func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) error {
+	return os.Rename(d.path(info.Name()), d.path(to))
+}
+
+func (d backupDirectory) remove(_ context.Context, name string) error { return os.Remove(d.path(name)) }
+
+// mountPoint gives the root of the file system that has path, or that would get it. It is empty if that cannot be found out.
+func mountPoint(path string) string {
+	if bucket.IsURL(path) {
+		return ""
+	}
+	real, err := filepath.EvalSymlinks(path)
+	for errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+		real, err = filepath.EvalSymlinks(path)
+	}
+	here, err := os.Stat(real)
+	if err != nil {
+		return ""
+	}
+	for up := filepath.Dir(real); up != real; real, up = up, filepath.Dir(up) {
+		if above, err := os.Stat(up); err != nil || !sameDisk(here, above) {
+			break
+		}
+	}
+	return real
+}

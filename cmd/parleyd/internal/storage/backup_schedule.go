@@ -1,0 +1,310 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/internal/bucket"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// BackupPlan says where and how often a server makes backups. It comes from the server's own flags and from the cluster's
+// settings, and the flags win. The server remembers both.
+type BackupPlan struct {
+	Dir   string // absolute, or the URL of a bucket; empty: it makes none
+	every realnet.Lifetime
+	keep  int
+
+	own, cluster backupChoice
+	formerDir    string // own.dir before this start; it stays remembered while the new folder fails
+
+	// These two show that the folder has lost something, also after a restart.
+	last  string // the name of the latest backup
+	mount string // the mount point of the disk that has it
+}
+
+// backupChoice is what a server or its cluster asks for, as a command line has it. Empty: nothing.
+type backupChoice struct{ dir, every, keep string }
+
+var defaultPlan = BackupPlan{every: realnet.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
+
+// defaultBackupFolder is for a server that was given none. Only the data directory is sure to be writable, and to outlast a
+// container. The service has a folder of its own.
+func defaultBackupFolder(data string) string {
+	if whole, err := setup.Absolute(data); err == nil {
+		data = whole
+	}
+	return cli.Either(cli.DirOf(data).Service, cli.ServiceBackups, filepath.Join(data, "backups"))
+}
+
+// clusterBackups is the cluster's schedule, as changes for recallPlan.
+func clusterBackups(s chat.Settings) setup.Remembered {
+	return setup.Remembered{
+		"cluster-backup-every": cli.Either(s.BackupEverySec == 0, "", fmt.Sprint(s.BackupEverySec, "s")),
+		"cluster-backup-keep":  cli.Either(s.BackupKeep == 0, "", fmt.Sprint(s.BackupKeep)),
+	}
+}
+
+// recallPlan gives the plan of the server in data, after some changes.
+func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
+	old, err := setup.Recall(data)
+	r := old.With(changes)
+	p := defaultPlan
+	p.own, p.formerDir = backupChoice{r["backups"], r["backup-every"], r["backup-keep"]}, old["backups"]
+	p.cluster = backupChoice{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
+	switch {
+	case p.own.dir == setup.Off:
+	case p.own.dir != "":
+		p.Dir = p.own.dir
+	case p.cluster.every != "":
+		p.Dir = defaultBackupFolder(data)
+	}
+	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
+		p.last, p.mount = old["last-backup"], old["backup-mount"]
+	}
+	if text := cmp.Or(p.own.every, p.cluster.every); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
+		p.every, p.own.every, err = defaultPlan.every, "", fmt.Errorf("%s is damaged: backup-every is %q", setup.RememberedFile(data), text)
+	}
+	if text := cmp.Or(p.own.keep, p.cluster.keep); text != "" {
+		if p.keep, _ = strconv.Atoi(text); p.keep < 1 {
+			p.keep, p.own.keep, err = defaultPlan.keep, "", fmt.Errorf("%s is damaged: backup-keep is %q", setup.RememberedFile(data), text)
+		}
+	}
+	if _, named := changes["backups"]; err != nil && !named {
+		return defaultPlan, fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, --backups default or --backups off", err)
+	}
+	return p, nil
+}
+
+func (p BackupPlan) save(data string) error {
+	return setup.Remember(data, setup.Remembered{
+		"backups": p.own.dir, "backup-every": p.own.every, "backup-keep": p.own.keep,
+		"cluster-backup-every": p.cluster.every, "cluster-backup-keep": p.cluster.keep,
+		"last-backup": p.last, "last-backup-folder": cli.Either(p.last == "", "", p.Dir), "backup-mount": p.mount,
+	})
+}
+
+// origin says who has asked for the plan, and how to end it.
+func (p BackupPlan) origin() string {
+	switch {
+	case p.own.dir == setup.Off:
+		return "--backups off is remembered; --backups DIR schedules them, and --backups default follows the cluster"
+	case p.Dir == "":
+		return "--backups DIR schedules them, and parleyd set backup-every 1d does for all servers"
+	case p.own == backupChoice{}:
+		return "the cluster's settings say so; --backups off ends them here, and parleyd set backup-every off everywhere"
+	}
+	return "this server remembers its flags; --backups off ends them, and --backups default follows the cluster"
+}
+
+// Schedule is the part of serve that makes backups.
+type Schedule struct {
+	given BackupPlan       // what the flags are parsed into
+	flags setup.Remembered // those that were given
+	backupState
+}
+
+// AddFlags declares the flags of serve for backups.
+func (s *Schedule) AddFlags(cmd *cobra.Command) {
+	s.given = defaultPlan
+	cmd.Flags().StringVar(&s.given.Dir, "backups", "", "make verified backups in `DIR`, best on another disk, or at the URL of a bucket. off makes none, default follows the cluster's settings; remembered")
+	cmd.Flags().Var(&s.given.every, "backup-every", "time between this server's backups, such as 6h; remembered")
+	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups; remembered")
+}
+
+// Check takes the flags that were given. Each changes its own part of the plan.
+func (s *Schedule) Check(flags *pflag.FlagSet) error {
+	s.flags = setup.Remembered{}
+	switch dir := s.given.Dir; {
+	case !flags.Changed("backups"):
+	case dir == setup.Off || dir == "":
+		s.flags["backups"] = setup.Off
+	case dir == setup.Default:
+		s.flags = setup.Remembered{"backups": "", "backup-every": "", "backup-keep": ""}
+	case bucket.IsURL(dir):
+		at, err := bucket.Parse(dir)
+		if err != nil {
+			return cli.Usage("--backups: %v", err)
+		}
+		s.flags["backups"] = at.String()
+	default:
+		whole, err := setup.Absolute(dir)
+		if err != nil {
+			return cli.Usage("--backups: %v", err)
+		}
+		s.flags["backups"] = whole
+	}
+	for _, name := range []string{"backup-every", "backup-keep"} {
+		if flag := flags.Lookup(name); flag.Changed {
+			s.flags[name] = flag.Value.String()
+		}
+	}
+	if s.given.keep < 1 || time.Duration(s.given.every) < time.Second {
+		return cli.Usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s", s.given.keep, s.given.every)
+	}
+	return nil
+}
+
+// CheckFolder refuses flags that would change a schedule which the server in data does not have. Those that it remembers pass:
+// the cluster may have ended its schedule, and a service gives the same flags at each start.
+func (s *Schedule) CheckFolder(data string) error {
+	old, _ := setup.Recall(data)
+	isNew := func(name string) bool { return s.flags[name] != "" && s.flags[name] != old[name] }
+	if !isNew("backup-every") && !isNew("backup-keep") {
+		return nil
+	}
+	if plan, _ := LastKnownPlan(data, s.flags); plan.Dir == "" { // --backups also mends a damaged one
+		return cli.Usage("say where backups go: --backups DIR")
+	}
+	return nil
+}
+
+// LastKnownPlan is recallPlan for a server that may not have run yet. That one knows the settings which the cluster began with.
+func LastKnownPlan(data string, changes setup.Remembered) (BackupPlan, error) {
+	if home, err := realnet.LoadHome(data); err == nil && !cli.Exists(data, "lives") {
+		changes = changes.With(clusterBackups(home.Settings))
+	}
+	return recallPlan(data, changes)
+}
+
+// Remember keeps the flags for the first start of the server in data.
+func (s *Schedule) Remember(data string) error {
+	if err := s.CheckFolder(data); err != nil || len(s.flags) == 0 {
+		return err
+	}
+	plan, err := LastKnownPlan(data, s.flags)
+	if err != nil {
+		return err
+	}
+	return cli.ExplainDataError(data, plan.save(data))
+}
+
+// Run makes backups of the server in data until ctx ends, and begins anew when the cluster's schedule changes. That server is
+// open, so a start that is refused changes no plan.
+func (s *Schedule) Run(ctx context.Context, data string, settings func() chat.Settings, log *slog.Logger) {
+	for ctx.Err() == nil {
+		cluster := clusterBackups(settings())
+		planned, end := context.WithCancel(ctx)
+		var following sync.WaitGroup
+		endIfChanged := func() {
+			if !maps.Equal(cluster, clusterBackups(settings())) {
+				end()
+			}
+		}
+		catchUp := func() {
+			_, _ = cli.ReadSettings(planned, data) // the backup reports a missing majority
+			endIfChanged()
+		}
+		following.Go(func() { s.follow(planned, data, s.flags.With(cluster), catchUp, log) })
+		for ; planned.Err() == nil; endIfChanged() {
+			select {
+			case <-time.After(time.Second):
+			case <-planned.Done():
+			}
+		}
+		end()
+		following.Wait()
+	}
+}
+
+// follow carries out one plan.
+func (s *Schedule) follow(ctx context.Context, data string, changes setup.Remembered, catchUp func(), log *slog.Logger) {
+	before, _ := recallPlan(data, nil)
+	plan, err := recallPlan(data, changes)
+	home, unknown := realnet.LoadHome(data)
+	err = errors.Join(err, unknown)
+	if err == nil && plan.Dir == "" {
+		if err = plan.save(data); err != nil {
+			err = fmt.Errorf("they are off only until the next start: %w", err)
+		}
+	}
+	if before.Dir != "" && before.Dir != plan.Dir {
+		log.Warn("no more backups go to this folder; those in it stay", "folder", before.Dir)
+	}
+	switch {
+	case err != nil:
+		log.Error("this server makes no backups", "err", err)
+		s.report.Store(&backupReport{every: plan.every, problems: []string{err.Error()}})
+	case plan.Dir == "":
+		log.Info("this server makes no backups: " + plan.origin())
+		s.report.Store(nil)
+	default:
+		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every", plan.every.String(), "keep", plan.keep)
+		scheduler := newScheduler(data, home, plan, &s.backupState, log)
+		if plan.own.dir == "" && plan.last == "" { // a server that joins begins with the settings that the cluster was founded with
+			scheduler.report()
+			if catchUp(); ctx.Err() != nil {
+				return
+			}
+		}
+		scheduler.run(ctx)
+	}
+}
+
+func newBackupSchedule(io cli.Stdio) *cobra.Command {
+	var data string
+	cmd := &cobra.Command{
+		Use:   "schedule --data DIR",
+		Short: "Show a server's backup schedule, and check its backups",
+		Long: "schedule shows where and how often the server in DIR makes backups, and checks each of them. It exits with 1 if\n" +
+			"there is a schedule but no good backup. The schedule comes from the cluster's settings backup-every and\n" +
+			"backup-keep, or from the server's own flags. parleyd serve --backups off ends it.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
+	return cmd
+}
+
+func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
+	if data == "" {
+		return cli.Usage("backup schedule needs --data DIR")
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	plan, err := LastKnownPlan(data, nil)
+	if err != nil {
+		return cli.Misconfigured(err, "")
+	}
+	if plan.Dir == "" {
+		fmt.Fprintf(io.Out, "%s makes no backups; %s\n", realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.own.dir == setup.Off,
+			"it remembers --backups off: start it once with --backups DIR or --backups default",
+			"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
+		return nil
+	}
+	fmt.Fprintf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.Dir, plan.keep)
+	folder, now := newBackupFolder(plan.Dir, data, home), time.Now()
+	if err := folder.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
+	for _, b := range folder.files {
+		folder.read(ctx, b, now)
+		fmt.Fprintf(t, "%s\t%s\n", b.name, cmp.Or(b.fault(now), "good"))
+	}
+	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
+		return err
+	}
+	if folder.newestGood(now) == nil {
+		return cli.Fail(cli.ExitNo, errors.New("there is no good backup"), "parleyd status says why")
+	}
+	return nil
+}

@@ -1,0 +1,382 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+)
+
+// scheduler carries out a plan. Each second it looks at the folder, makes a backup if one is due, and reports to status.
+// It trusts no backup that it has not read.
+type scheduler struct {
+	data   string
+	plan   BackupPlan
+	folder *backupFolder
+	state  *backupState
+	log    *slog.Logger
+	now    func() time.Time
+	create func(ctx context.Context, file string) error
+	free   func(path string) (bytes int64, known bool)
+
+	saved   BackupPlan // what the server's directory has
+	unsaved error      // why that is not the plan
+	failed  error      // the last attempt, or the pruning after it
+	blocked error      // why no attempt can be made
+
+	lost backupLoss // is reported until a backup is made that replaces none
+
+	files sharedFiles
+
+	pause   time.Duration // between attempts. It doubles while they fail, or while their files vanish
+	retryAt time.Time
+	lookAt  time.Time // a bucket is not listed again before, because each request costs money
+}
+
+// backupLoss is the latest backup, after it went bad.
+type backupLoss struct {
+	name, why string
+	folder    bool // the whole folder was gone, or is on another disk
+}
+
+const (
+	retryBackup   = 10 * time.Minute // the longest pause
+	retryMajority = 30 * time.Second // the same while the server has no majority: such attempts write nothing
+
+	listBucket  = 10 * time.Minute // between two looks at a bucket
+	retryBucket = 30 * time.Second // the same after one that has failed
+
+	serverRoom = 64 << 20 // bytes that a server wants free on its disk
+
+	slowestDisk = 256 << 10        // bytes a second; a disk that does less is said to hang
+	diskAnswers = 10 * time.Second // and so is one that takes longer to begin
+	rereadRate  = 64 << 10         // bytes a second that are spent on finding decay
+	readPerLook = 64 << 20         // bytes after which a look begins no further file
+)
+
+func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
+	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.Dir, data, home), state: state, log: log, now: time.Now, free: realnet.FreeSpace}
+	s.create = s.runCreate
+	return s
+}
+
+func (s *scheduler) run(ctx context.Context) {
+	s.report() // before the folder is touched: it may hang
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		s.step(ctx)
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *scheduler) step(ctx context.Context) {
+	if s.folder.inBucket() {
+		s.lookAtBucket(ctx)
+	} else {
+		s.look(ctx)
+	}
+	if s.lookAtFiles(ctx); ctx.Err() != nil {
+		return
+	}
+	s.report()
+	now := s.now()
+	last, name := s.folder.find(s.plan.last), s.folder.nameAt(now)
+	due := !last.good(now) || last.prefix != s.folder.prefix || now.Sub(last.at) >= time.Duration(s.plan.every)
+	if due && s.blocked == nil && !now.Before(s.retryAt) && name != s.plan.last && s.folder.find(name) == nil {
+		s.attempt(ctx, name, s.plan.last != "" && !last.good(now))
+	}
+}
+
+// lookAtBucket is look, if it is time for that.
+func (s *scheduler) lookAtBucket(ctx context.Context) {
+	if wait := s.lookAt.Sub(s.now()); wait > 0 && wait <= listBucket { // else the clock was set back
+		return
+	}
+	s.look(ctx)
+	pause := listBucket
+	if s.blocked != nil || slices.ContainsFunc(s.folder.files, func(b *backupFile) bool { return b.readAt.IsZero() }) {
+		pause = retryBucket
+	}
+	s.lookAt = s.now().Add(min(pause, time.Duration(s.plan.every)))
+}
+
+// look finds out what the folder holds, and what has become of the latest backup.
+func (s *scheduler) look(ctx context.Context) {
+	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.good(s.now()) })
+	done := s.expect(0, s.plan.Dir+" does not answer")
+	listed := s.folder.list(ctx)
+	done()
+	if listed != nil && s.folder.inBucket() && ctx.Err() == nil {
+		s.block(listed)
+		return
+	}
+	s.readFiles(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	defer s.expect(0, s.plan.Dir+" does not answer")()
+	now := s.now()
+	for _, b := range before {
+		if why := s.folder.find(b.name).fault(now); why != "" && b.name != s.plan.last {
+			s.log.Warn("an earlier backup is lost", "file", s.folder.path(b.name), "why", why)
+		}
+	}
+	if slices.Contains(s.folder.inherited, s.plan.last) { // it is there, but of the cluster before a recover
+		s.plan.last = ""
+	}
+	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" { // of an older version, or from before --backups off
+		s.plan.last = b.name
+	}
+	mount, blocked := mountPoint(s.plan.Dir), error(nil)
+	if why := s.folder.find(s.plan.last).fault(now); why == "" {
+		s.plan.mount = mount
+		if s.lost.name == s.plan.last { // it is back
+			s.lost, s.failed = backupLoss{}, nil
+		}
+	} else {
+		blocked = s.obstacle(listed, mount)
+		if s.plan.last != "" && s.lost.name != s.plan.last {
+			s.lost = backupLoss{s.plan.last, why, s.lost.folder || listed != nil || mount != s.plan.mount}
+			s.log.Warn("the latest backup is lost", "file", s.folder.path(s.plan.last), "why", why)
+		}
+	}
+	s.block(blocked)
+}
+
+// block says why no attempt can be made; nil: one can.
+func (s *scheduler) block(why error) {
+	if why != nil && fmt.Sprint(why) != fmt.Sprint(s.blocked) {
+		s.log.Error("the backup has failed", "err", why)
+	}
+	s.blocked = why
+}
+
+// readFiles reads files that are new or have changed. It reads the others again from time to time, because decay changes no date.
+// A bucket looks for decay itself.
+func (s *scheduler) readFiles(ctx context.Context) {
+	var total, read int64
+	for _, b := range s.folder.files {
+		total += max(b.info.Size(), rereadRate)
+	}
+	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
+	for _, b := range s.folder.files {
+		now := s.now()
+		if due := b.readAt.IsZero() || !s.folder.inBucket() && now.Sub(b.readAt) > period; due && (read < readPerLook || b.name == s.plan.last) {
+			done := s.expect(b.info.Size(), "reading "+s.folder.path(b.name)+" does not end")
+			s.folder.read(ctx, b, now)
+			done()
+			read += b.info.Size()
+		}
+	}
+}
+
+// obstacle says why no backup may go into a folder that lacks the latest one. listed is the result of reading the folder, and
+// mount is where its disk is mounted. Backups below an empty mount point would fill the wrong disk, and vanish at the next mount.
+func (s *scheduler) obstacle(listed error, mount string) error {
+	const otherwise = "or start the server with another --backups DIR"
+	dir, gone := s.plan.Dir, errors.Is(listed, fs.ErrNotExist)
+	if listed != nil && !gone {
+		return fmt.Errorf("%w. Make that a folder which this server may use, %s", listed, otherwise)
+	}
+	if below, err := filepath.Rel(mount, s.plan.mount); err == nil && below != "." && filepath.IsLocal(below) {
+		return fmt.Errorf("the disk that held the backups is not mounted at %s. Mount it, %s", s.plan.mount, otherwise)
+	}
+	if !gone {
+		return nil
+	}
+	for path := dir; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if to, err := os.Readlink(path); err == nil {
+			if _, err := os.Stat(path); err != nil {
+				return fmt.Errorf("%s is a link to %s, which is not there. Mount its disk, %s", path, to, otherwise)
+			}
+		}
+	}
+	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
+		return fmt.Errorf("%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s", dir, shell.Path(dir))
+	}
+	return nil
+}
+
+// attempt makes a backup, and deletes the oldest once it has read the new one in its place.
+func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
+	done := s.expect(3*DirSize(filepath.Join(s.data, "store"))+DirSize(filepath.Join(s.data, "files")), "the backup into "+s.plan.Dir+" does not end")
+	err := s.leavesRoom()
+	if err == nil {
+		err = s.create(ctx, s.folder.path(name))
+	}
+	if err == nil {
+		err = s.confirm(ctx, name)
+	}
+	done()
+	if ctx.Err() != nil {
+		return
+	}
+	defer s.report()
+	s.pause = min(max(2*s.pause, time.Second), time.Duration(s.plan.every), retryBackup)
+	if exit := new(cli.Error); errors.As(err, &exit) && exit.Code == cli.ExitNobody {
+		s.pause = min(s.pause, retryMajority)
+	}
+	if s.retryAt = s.now().Add(s.pause); err != nil {
+		s.failed = fmt.Errorf("the last attempt has failed: %w", err)
+		s.log.Error("the backup has failed", "err", err, "again in", s.pause)
+		return
+	}
+	if !replaces {
+		s.lost, s.pause, s.retryAt = backupLoss{}, 0, time.Time{}
+	}
+	defer s.expect(0, s.plan.Dir+" does not answer")()
+	s.plan.last, s.plan.mount, s.failed = name, mountPoint(s.plan.Dir), nil
+	s.save() // before the one that it names is deleted
+	if err := s.folder.prune(ctx, s.plan.keep, s.now()); err != nil {
+		s.failed = fmt.Errorf("old backups pile up: %w", err)
+		s.log.Error("an old backup cannot be deleted", "err", err)
+	}
+	s.sweepFiles(ctx)
+	s.lookAtFiles(ctx)
+	s.report()
+	s.log.Info("backup made and verified", "file", s.folder.path(name))
+}
+
+// leavesRoom keeps a backup in the default folder from filling the server's own disk: the server would refuse messages.
+// A backup for a bucket is made on that disk, too.
+func (s *scheduler) leavesRoom() error {
+	free, known := s.free(s.data)
+	needed := 4*DirSize(filepath.Join(s.data, "store")) + serverRoom
+	if s.folder.inBucket() && known && free < needed {
+		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it goes to the bucket. Make room",
+			s.data, cli.Size(free).Rounded(), cli.Size(needed).Rounded())
+	}
+	if s.plan.own.dir != "" {
+		return nil
+	}
+	if !known || free >= needed || mountPoint(s.plan.Dir) != mountPoint(s.data) {
+		return nil
+	}
+	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Make room, "+
+		"or start the server with --backups DIR on another disk", s.plan.Dir, cli.Size(free).Rounded(), cli.Size(needed).Rounded())
+}
+
+// confirm reads a new backup under its name.
+func (s *scheduler) confirm(ctx context.Context, name string) error {
+	if err := s.folder.list(ctx); err != nil {
+		return err
+	}
+	b := s.folder.find(name)
+	if b != nil {
+		s.folder.read(ctx, b, s.now())
+	}
+	if why := b.fault(s.now()); why != "" {
+		return fmt.Errorf("%s was written, but %s", s.folder.path(name), why)
+	}
+	return nil
+}
+
+// runCreate runs backup create as a process of its own. So its memory is not the server's, and a write that hangs cannot
+// keep the server from ending.
+func (s *scheduler) runCreate(ctx context.Context, file string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, self, "backup", "create", "--data="+s.data, "--scheduled", "--", file)
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, time.Second // it removes its files
+	said, err := cmd.CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
+	return &cli.Error{Code: cmd.ProcessState.ExitCode(), Err: errors.New(cmp.Or(why, err.Error()))}
+}
+
+// expect warns if work on so many bytes takes too long. Call done when it has ended.
+func (s *scheduler) expect(bytes int64, what string) (done func()) {
+	if s.folder.inBucket() { // its calls end by themselves
+		return func() {}
+	}
+	limit := diskAnswers + time.Duration(bytes/slowestDisk)*time.Second
+	wait := &diskWait{until: s.now().Add(limit), warning: what + ": does its disk hang?"}
+	s.state.waiting.Store(wait)
+	late := time.AfterFunc(limit, func() { s.log.Warn(wait.warning) })
+	return func() {
+		late.Stop()
+		s.state.waiting.CompareAndSwap(wait, nil)
+	}
+}
+
+// newFolderFails says that the folder was given at this start, and cannot take a backup. It may be a typo.
+func (s *scheduler) newFolderFails() bool {
+	exit, _ := errors.AsType[*cli.Error](s.failed)
+	noMajority := exit != nil && exit.Code == cli.ExitNobody
+	return s.plan.own.dir != "" && s.plan.own.dir != s.plan.formerDir && s.plan.last == "" && (s.blocked != nil || s.failed != nil && !noMajority)
+}
+
+func (s *scheduler) save() {
+	plan := s.plan
+	if s.newFolderFails() {
+		plan.own.dir = plan.formerDir
+	}
+	if plan == s.saved {
+		return
+	}
+	err := plan.save(s.data)
+	if err == nil {
+		s.saved = plan
+	} else if s.unsaved == nil {
+		s.log.Error("the backup schedule cannot be remembered", "err", err)
+	}
+	s.unsaved = err
+}
+
+// report saves the plan, and tells status what is known.
+func (s *scheduler) report() {
+	s.save()
+	now := s.now()
+	r := &backupReport{every: s.plan.every, notes: s.folder.notes(now)}
+	last := s.folder.find(s.plan.last)
+	if last.good(now) && last.prefix == s.folder.prefix {
+		r.newest = last.at
+	} else if b := s.folder.newestGood(now); b != nil {
+		r.newest = b.at
+	}
+	if err := cmp.Or(s.blocked, s.failed); err != nil {
+		r.problems = append(r.problems, err.Error())
+		if s.newFolderFails() {
+			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.Dir)+" is not remembered until it has taken a backup")
+		} else if s.plan.own.dir != "" {
+			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.Dir)+" is remembered; a start with --backups default or --backups off ends that")
+		}
+	}
+	switch lost := s.folder.path(s.lost.name) + " is lost: " + s.lost.why; {
+	case s.lost.name == "":
+	case !last.good(now):
+		r.problems = append(r.problems, lost)
+	case s.lost.folder:
+		r.problems = append(r.problems, "the earlier backups in "+s.plan.Dir+" are gone, and a new one was made. Check that this is the right disk. "+
+			"This warning ends with the next backup or restart")
+	case s.folder.find(s.lost.name) == nil: // else the folder's notes cover it
+		r.notes = append(r.notes, lost+". A new one was made")
+	}
+	if s.files.problem != "" {
+		r.problems = append(r.problems, s.files.problem)
+	}
+	if s.unsaved != nil {
+		r.problems = append(r.problems, "the schedule cannot be remembered: "+s.unsaved.Error())
+	}
+	s.state.report.Store(r)
+}

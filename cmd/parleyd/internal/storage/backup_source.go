@@ -1,0 +1,116 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/progress"
+	"parley/realnet/sqlite"
+)
+
+// A backup comes from the running server, which asks a majority how far it must reach, or from that server's files.
+
+// majorityLimit is how long a server may take to hear from a majority. An election takes less.
+const majorityLimit = 5 * time.Second
+
+const aloneCaveat = "no majority was asked, so another server may have more: back up each one that is left\n"
+
+// fetch gives take the server's rows. If they come from its files, end says where those end.
+func (c *creation) fetch(ctx context.Context, home *realnet.Home, scratch string, take realnet.TakeSnapshot) (end string, err error) {
+	fromFiles := func(caveat string) func(*realnet.Whole) error {
+		return func(w *realnet.Whole) error {
+			end = describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "in the backup") + caveat
+			defer ShowSnapshotProgress(ctx, c.data, scratch)()
+			return w.Export(take)
+		}
+	}
+	if c.alone && realnet.Runs(c.data) {
+		err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(cli.Either(home.Alone(), "", aloneCaveat)))
+		if !errors.Is(err, sqlite.ErrChanging) { // a server that keeps writing has a majority, and can be asked
+			return end, c.refuse(err)
+		}
+	}
+	err = c.ask(ctx, home, take)
+	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled { // the schedule must not lock the store of a server that restarts
+		err = c.refuse(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
+	}
+	return end, err
+}
+
+// refuse leaves a full disk to the caller, who knows which one it is.
+func (c *creation) refuse(err error) error {
+	if realnet.DiskFull(err) {
+		return err
+	}
+	return cli.ExplainDataError(c.data, err)
+}
+
+// ask has the running server give its rows to take, and gives up as soon as it is clear that they will not come.
+func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.TakeSnapshot) error {
+	defer ShowSnapshotProgress(ctx, c.data, filepath.Join(c.data, "store"))()
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupLimit, c.noAnswer(home, fmt.Sprintf("has not sent the backup within %v", status.BackupLimit)))
+	defer cancel()
+	var arriving atomic.Bool
+	watcher.Go(func() { giveUp(c.watch(ctx, home, &arriving)) })
+	err := realnet.TakeBackup(ctx, c.data, func(s replica.Snapshot, from io.Reader) error {
+		arriving.Store(true)
+		return take(s, from)
+	})
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// watch returns when the server cannot give a backup, or when ctx ends. A large snapshot takes minutes to begin, so silence
+// tells nothing. Instead watch reads the settings, which needs a majority as a backup does.
+func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atomic.Bool) error {
+	for told := false; ; {
+		begin := time.Now()
+		probe, cancel := context.WithTimeout(ctx, majorityLimit)
+		_, err := realnet.ReadSettings(probe, c.data)
+		late := err != nil && time.Since(begin) > majorityLimit/2 // version 0.1 does not know the question, and says so at once
+		<-probe.Done()
+		if cancel(); ctx.Err() != nil {
+			return nil
+		}
+		if !late {
+			continue
+		}
+		keys, _ := realnet.ReadKeys(c.data) // without them any key is taken
+		switch v := status.AskOne(ctx, home.Address(home.ID), keys); {
+		case v.Health == "down":
+			return c.noAnswer(home, "runs, but does not answer: is its process stopped, or does its disk hang?")
+		case arriving.Load():
+		case v.Leader == "":
+			return c.noAnswer(home, "reaches no majority, so it cannot know all that was acknowledged")
+		case !told && !c.scheduled:
+			told = true
+			fmt.Fprintf(progress.From(ctx).Above(c.err), "waiting for %s to catch up with its leader; --alone takes what it has now\n", v.Server.ID)
+		}
+	}
+}
+
+func (c *creation) noAnswer(home *realnet.Home, why string) error {
+	alone := cli.DirOf(c.data).Command("parleyd backup create " + shell.Path(c.file))
+	if c.scratch != "" {
+		alone += " --scratch " + shell.Path(c.scratch)
+	}
+	return cli.Fail(cli.ExitNobody, fmt.Errorf("no backup was made: %s %s", realnet.NodeName(home.ID), why),
+		"to back up what this server alone has, while it runs:  "+alone+" --alone")
+}

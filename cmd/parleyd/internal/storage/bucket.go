@@ -1,0 +1,157 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+func newFilesBucket(io cli.Stdio, data *string) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "bucket [URL|off]",
+		Short: "Show or choose the S3 bucket that keeps the files",
+		Long: "bucket shows where the files are, and whether each server can use the bucket. With a URL it tries that bucket from\n" +
+			"this server, and then moves all files there while the cluster runs. With off they come back to the servers' disks.\n\n" +
+			"The URL is https://HOST/BUCKET[/PREFIX][?region=REGION]. Each server needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,\n" +
+			"in the file " + bucket.CredentialsFile + " in its directory or in its environment.\n\n" +
+			"A restored cluster only reads the old one's bucket until parleyd confirm-restore. A URL asks for that confirmation, too.",
+		Example: "  parleyd files bucket https://s3.eu-west-1.amazonaws.com/our-chat --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 1 || *data == "":
+				return cli.Usage("it is parleyd files %s --data DIR", cmd.Use)
+			case len(args) == 0:
+				return showBucket(cmd.Context(), io, *data)
+			case args[0] == setup.Off:
+				return leaveBucket(cmd.Context(), io, *data)
+			}
+			at, err := bucket.Parse(args[0])
+			if err != nil {
+				return cli.Usage("%v", err)
+			}
+			return chooseBucket(cmd.Context(), io, *data, at.String(), yes)
+		},
+	}
+	cmd.Flags().BoolVar(&yes, "replaces-old-cluster", false, "in a restored cluster: confirm that it replaces the old one, and do not ask")
+	return cmd
+}
+
+func readOutside(ctx context.Context, data string) (home *realnet.Home, o realnet.Outside, err error) {
+	if home, err = realnet.LoadHome(data); err != nil {
+		return nil, o, cli.ExplainDataError(data, err)
+	}
+	err = cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
+		o, err = realnet.ReadOutside(ctx, data)
+		return err
+	})
+	return home, o, err
+}
+
+// tryBucket fails unless the server in data can use a bucket. The server's environment may differ from the command's.
+func tryBucket(ctx context.Context, data, url string, write bool) error {
+	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
+	defer stop()
+	problem, err := realnet.TryBucket(ctx, data, url, write)
+	if err == nil && problem != "" {
+		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)), "nothing was changed. "+credentialsAdvice(data))
+	}
+	return cli.ExplainCallError(data, err)
+}
+
+func credentialsAdvice(data string) string {
+	return "Each server reads its credentials from the file " + bucket.CredentialsFile + " in its directory, without a restart. Here that is " +
+		shell.Path(filepath.Join(data, bucket.CredentialsFile)) + ". Only the server's user should be able to read it. It has two lines:\n" +
+		"  AWS_ACCESS_KEY_ID=...\n  AWS_SECRET_ACCESS_KEY=..."
+}
+
+func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) error {
+	home, o, err := readOutside(ctx, data)
+	if err != nil {
+		return err
+	}
+	next := chat.Bucket{URL: url, Folder: cmp.Or(o.Bucket.Folder, "parley-"+strings.ToLower(rand.Text()[:12])), Epoch: home.Epoch}
+	if o.BucketInherited { // also for another URL: that may be another name of the same bucket
+		if err := tryBucket(ctx, data, next.Place(), false); err != nil {
+			return err
+		}
+		confirmed := o
+		confirmed.Bucket.URL = url
+		if err := askWhetherReplaces(ctx, io, confirmed, yes, "--replaces-old-cluster"); err != nil {
+			return err
+		}
+	}
+	if err := tryBucket(ctx, data, next.Place(), true); err != nil {
+		return err
+	}
+	err = cli.Operate(ctx, data, chat.SetBucket{URL: next.URL, Folder: next.Folder, Epoch: next.Epoch})
+	if err == nil && o.BucketInherited {
+		err = cli.Operate(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch})
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(io.Out, "files are kept in the bucket %s\n", url)
+	fmt.Fprintf(io.Err, "files that exist move there now; this shows how far that is: %s\n", cli.DirOf(data).Command("parleyd files bucket"))
+	if o.Bucket.URL != "" && o.Bucket.URL != url {
+		fmt.Fprintf(io.Err, "keep %s until all have moved. Its objects are not deleted\n", o.Bucket.Place())
+	}
+	if len(home.Servers()) > 1 {
+		fmt.Fprintln(io.Err, "only this server was tried, and all need credentials. "+credentialsAdvice(data))
+	}
+	return nil
+}
+
+func leaveBucket(ctx context.Context, io cli.Stdio, data string) error {
+	_, o, err := readOutside(ctx, data)
+	if err != nil {
+		return err
+	}
+	if o.Bucket.URL != "" { // the epoch stays: this confirms no restore
+		if err := cli.Operate(ctx, data, chat.SetBucket{Folder: o.Bucket.Folder, Epoch: o.Bucket.Epoch}); err != nil {
+			return err
+		}
+		fmt.Fprintf(io.Err, "each server needs room for all files, and fetches them now. Keep %s and the credentials until\n"+
+			"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.Place(), cli.DirOf(data).Command("parleyd status"))
+	}
+	fmt.Fprintln(io.Out, filesOnDisks)
+	return nil
+}
+
+const filesOnDisks = "files are kept on the servers' disks"
+
+func showBucket(ctx context.Context, io cli.Stdio, data string) error {
+	home, o, err := readOutside(ctx, data)
+	if err != nil {
+		return err
+	}
+	if o.Bucket.URL == "" {
+		fmt.Fprintf(io.Out, "%s; this moves them to a bucket: %s\n", filesOnDisks, cli.DirOf(data).Command("parleyd files bucket URL"))
+		return nil
+	}
+	fmt.Fprintf(io.Out, "files are kept in the bucket %s, in the folder %s\n", o.Bucket.URL, o.Bucket.Folder)
+	if o.BucketInherited {
+		fmt.Fprintf(io.Out, "this cluster was restored, so it only reads there, and keeps its files on its disks. If it replaces the old one: %s\n",
+			cli.DirOf(data).Command("parleyd confirm-restore"))
+	}
+	keys, _ := realnet.ReadKeys(data) // without them the servers tell no details
+	if !status.AskWithKeys(ctx, status.AddressesOf(home), keys).PrintBucket(io.Out) {
+		return cli.Fail(cli.ExitNo, errors.New("not all servers can use the bucket"), credentialsAdvice(data))
+	}
+	return nil
+}

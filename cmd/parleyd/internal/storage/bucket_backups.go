@@ -1,0 +1,215 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/place"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/progress"
+)
+
+// toBucket makes a scheduled backup in a bucket. Its rows are written and verified in the server's directory first. Files go
+// straight to the bucket, so they need no room here.
+func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+	at, err := bucket.Parse(c.file)
+	if err != nil {
+		return cli.Usage("%v", err)
+	}
+	if !c.scheduled {
+		return cli.Fail(cli.ExitUsage, errors.New("backup create writes a file"), "only a schedule writes to a bucket: start the server once with --backups URL")
+	}
+	folder, name := at.Split()
+	to, work := bucket.Open(folder, bucket.CredentialsOf(c.data)), filepath.Join(c.data, ".backup-work")
+	_ = os.RemoveAll(work) // what kill -9 has left. If that fails, the next step tells why
+	if err := os.Mkdir(work, 0o700); err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	shared := backupfiles.Folder{Place: to.Place(), Owner: backupPrefix(home)}
+	return c.toShared(ctx, io, home, work, shared, name, func(draft string) error { return uploadBackup(ctx, to, name, draft) })
+}
+
+func uploadBackup(ctx context.Context, to *bucket.Bucket, name, draft string) error {
+	there, err := to.List(ctx, name)
+	if err != nil {
+		return err
+	}
+	if _, exists := there[name]; exists {
+		return fmt.Errorf("%s exists, and backups are never written over", to.Location().Join(name))
+	}
+	f, err := os.Open(draft)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	return to.Put(ctx, name, info.Size(), f)
+}
+
+// withBucketBackup is withBackup for a URL. The backup is kept in scratch meanwhile. Credentials are the environment's.
+func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.Backup) error) error {
+	at, err := bucket.Parse(url)
+	if err != nil {
+		return cli.Usage("%v", err)
+	}
+	folder, name := at.Split()
+	if !strings.HasSuffix(name, ".backup") {
+		return nameABackup(ctx, at, errors.New("the URL names no backup"))
+	}
+	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
+		kept := filepath.Join(own, "backup")
+		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf("")), name, kept); {
+		case errors.Is(err, fs.ErrNotExist):
+			return nameABackup(ctx, folder, fmt.Errorf("there is no backup %s", at))
+		case err != nil:
+			return scratchError(err, filepath.Dir(own), 4*DirSize(own))
+		}
+		b, done, err := openBackup(ctx, kept, at.String())
+		if err != nil {
+			return err
+		}
+		defer done()
+		return do(b)
+	})
+}
+
+func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string) error {
+	sizes, err := from.List(ctx, name)
+	if err != nil {
+		return err
+	}
+	r, err := from.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	line := progress.From(ctx)
+	defer line.Start("downloading the backup", sizes[name], progress.Bytes)()
+	return WriteSynced(file, func(w io.Writer) error {
+		_, err := io.Copy(w, line.Reader(r))
+		return err
+	})
+}
+
+// nameABackup fails, and lists the newest backups of a folder. It chooses none: all founders must begin with the same.
+func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
+	entries, err := backupBucket{bucket.Open(folder, bucket.CredentialsOf(""))}.entries(ctx)
+	if err != nil {
+		return err
+	}
+	var found [][]string // the parts of names: see backupName
+	for _, e := range entries {
+		if parts := backupName.FindStringSubmatch(e.Name()); parts != nil {
+			found = append(found, parts)
+		}
+	}
+	if len(found) == 0 {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder), "give the URL that --backups had, with its prefix")
+	}
+	slices.SortStableFunc(found, func(a, b []string) int { return strings.Compare(b[3], a[3]) })
+	hint := fmt.Sprintf("name one. These are the newest of %d:", len(found))
+	for _, parts := range found[:min(len(found), 10)] {
+		hint += "\n  " + shell.Path(folder.Join(parts[0]).String())
+	}
+	return cli.Fail(cli.ExitUsage, why, hint)
+}
+
+// backupBucket is the backupStorage of a folder in a bucket.
+type backupBucket struct{ *bucket.Bucket }
+
+func (b backupBucket) path(name string) string { return b.Location().Join(name).String() }
+
+func (b backupBucket) entries(ctx context.Context) (list []fs.FileInfo, err error) {
+	entries, err := b.Place().List(ctx, "")
+	for _, e := range entries {
+		if !e.Folder {
+			list = append(list, objectInfo{e})
+		}
+	}
+	return list, err
+}
+
+// unreadError says that the bucket has failed to give a backup. Nothing is known against the backup itself.
+type unreadError struct{ error }
+
+func (b backupBucket) readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error) {
+	r := &objectReader{open: func() (io.ReadCloser, error) { return b.Get(ctx, info.Name()) }}
+	defer r.close()
+	return backup.ReadHead(r, info.Size())
+}
+
+func (b backupBucket) rename(ctx context.Context, info fs.FileInfo, to string) error {
+	r, err := b.Get(ctx, info.Name())
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if err := b.Put(ctx, to, info.Size(), r); err != nil {
+		return err
+	}
+	return b.Remove(ctx, info.Name())
+}
+
+func (b backupBucket) remove(ctx context.Context, name string) error { return b.Remove(ctx, name) }
+
+// objectInfo shows an object as a regular file.
+type objectInfo struct{ entry place.Entry }
+
+func (o objectInfo) Name() string     { return o.entry.Name }
+func (o objectInfo) Size() int64      { return o.entry.Size }
+func (objectInfo) Mode() fs.FileMode  { return 0o600 }
+func (objectInfo) ModTime() time.Time { return time.Time{} }
+func (objectInfo) IsDir() bool        { return false }
+func (objectInfo) Sys() any           { return nil }
+
+// objectReader is an io.ReaderAt for one goroutine that reads mostly forwards. To go back, it begins the download again.
+type objectReader struct {
+	open   func() (io.ReadCloser, error)
+	body   io.ReadCloser // nil: not open
+	offset int64         // of the next byte of body
+}
+
+func (r *objectReader) ReadAt(p []byte, offset int64) (n int, err error) {
+	if r.body == nil || offset < r.offset {
+		r.close()
+		if r.body, err = r.open(); err != nil {
+			return 0, unreadError{err}
+		}
+	}
+	if _, err = io.CopyN(io.Discard, r.body, offset-r.offset); err == nil {
+		n, err = io.ReadFull(r.body, p)
+		r.offset = offset + int64(n)
+	}
+	if err == nil {
+		return n, nil
+	}
+	r.close()
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // a cut connection gives neither
+		return n, io.EOF
+	}
+	return n, unreadError{err}
+}
+
+func (r *objectReader) close() {
+	if r.body != nil {
+		_ = r.body.Close() // it was only read
+	}
+	r.body, r.offset = nil, 0
+}

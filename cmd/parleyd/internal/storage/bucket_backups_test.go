@@ -1,0 +1,145 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/bucket"
+	"parley/cmd/parleyd/internal/servertest"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/backup"
+)
+
+// bucketNights is nights with a bucket. It has made one backup, with --backup-keep 2.
+type bucketNights struct {
+	*nights
+	s3    *servertest.FakeS3
+	index raft.Index // of the next backups
+}
+
+func newBucketNights(t *testing.T) *bucketNights {
+	n := &bucketNights{&nights{t: t, home: homeOf(1, 1), clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)}, servertest.NewFakeS3(t), 10}
+	n.startIn(t.TempDir())
+	n.pass(0)
+	return n
+}
+
+func (n *bucketNights) startIn(data string) {
+	servertest.GiveCredentials(n.t, data, servertest.BucketSecret)
+	n.start(data, setup.Remembered{"backups": n.s3.URL + "/backups?region=test", "backup-keep": "2"})
+	n.free = func(string) (int64, bool) { return 0, false }
+	n.create = func(ctx context.Context, url string) error {
+		at, err := bucket.Parse(url)
+		n.must(err)
+		var b bytes.Buffer
+		n.must(backup.Write(&b, n.home, replica.Snapshot{Mark: raft.Mark{Index: n.index}, Size: 100}, bytes.NewReader(make([]byte, 100)), n.clock))
+		_, name := at.Split()
+		return n.storage().Put(ctx, name, int64(b.Len()), &b)
+	}
+}
+
+func (n *bucketNights) storage() backupBucket { return n.folder.backupStorage.(backupBucket) }
+
+func (n *bucketNights) has(want ...string) {
+	n.t.Helper()
+	objects, err := n.storage().List(n.t.Context(), "")
+	n.must(err)
+	got := strings.NewReplacer("parley-", "", "000000-n1-203001", " day ", "T030000Z", "", ".backup", "").Replace(strings.Join(slices.Sorted(maps.Keys(objects)), ", "))
+	if got != strings.Join(want, ", ") {
+		n.t.Errorf("the bucket has %q, want %q", got, want)
+	}
+}
+
+// Backups in a bucket are pruned like those in a directory. Those of a lost future stay, and so do those of an ancestor.
+func TestBucketKeepsTheNewestBackupsAndTheAncestors(t *testing.T) {
+	n := newBucketNights(t)
+	n.pass(day)
+	n.index = 20
+	n.pass(day)
+	n.has("01 day 02", "01 day 03")
+	n.index = 15
+	n.pass(day)
+	n.has("01 day 02", "01 day 03.before-rollback", "01 day 04")
+
+	n.home = homeOf(2, 1)
+	n.home.Ancestors = []realnet.Ancestor{{Cluster: "01000000000000000000000000000000", Index: 99}}
+	n.startIn(n.data)
+	n.pass(day, day, day)
+	n.has("01 day 02", "01 day 03.before-rollback", "01 day 04", "02 day 06", "02 day 07")
+}
+
+// A schedule that has nothing to do makes no requests.
+func TestIdleScheduleLeavesTheBucketAlone(t *testing.T) {
+	n := newBucketNights(t)
+	before := n.s3.Requests.Load()
+	if n.pass(time.Second, time.Minute, time.Minute); n.s3.Requests.Load() != before {
+		t.Errorf("%d requests in two minutes", n.s3.Requests.Load()-before)
+	}
+}
+
+// While the bucket refuses, status has the reason, and no backup is said to be lost. Afterwards backups go on.
+func TestRefusingBucketLosesNoBackup(t *testing.T) {
+	n := newBucketNights(t)
+	n.s3.Refuses.Store("/chat")
+	n.pass(day)
+	if status := n.state.statusAt(n.clock); !strings.Contains(status.Error, "access is denied") || strings.Contains(status.Error+n.said.String(), "is lost") {
+		t.Errorf("status: %v\nlog: %s", status, n.said.String())
+	}
+	n.s3.Refuses.Store("")
+	n.pass(day)
+	if n.has("01 day 01", "01 day 03"); n.state.statusAt(n.clock).Error != "" {
+		t.Errorf("status: %v", n.state.statusAt(n.clock))
+	}
+}
+
+// A backup that the bucket does not give is read again later. One that is damaged is replaced.
+func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
+	n := newBucketNights(t)
+	first := n.plan.last
+	n.startIn(n.data)
+	n.s3.Refuses.Store(".backup")
+	n.pass(time.Minute)
+	n.s3.Refuses.Store("")
+	if n.pass(time.Minute); n.plan.last != first || n.state.statusAt(n.clock).Error != "" {
+		t.Errorf("the latest is %s, want %s: %v", n.plan.last, first, n.state.statusAt(n.clock))
+	}
+	n.must(n.storage().Put(t.Context(), first, 4, strings.NewReader("PARL")))
+	if n.pass(time.Hour); n.plan.last == first || !strings.Contains(n.said.String(), "cut short") {
+		t.Errorf("a damaged backup still counts: %s", n.said.String())
+	}
+}
+
+// Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in the server's directory.
+func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
+	t.Parallel()
+	s3, data := servertest.NewFakeS3(t), t.TempDir()
+	servertest.GiveCredentials(t, data, servertest.BucketSecret)
+	file := chat.File{ID: 1, Size: 1, Sum: sha256.Sum256([]byte("x"))}
+	b, err := openBucket(data, s3.URL+"/backups?region=test")
+	if err == nil {
+		err = b.Put(t.Context(), "parley-files/01/"+file.Key().String(), 1, strings.NewReader("x"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"", "/monday.backup", "/parley-files"} {
+		from := fileSources{data: data}
+		if err := from.addNamed(t.Context(), []string{s3.URL + "/backups" + name + "?region=test"}); err != nil {
+			t.Fatal(err)
+		}
+		if missing, err := backupfiles.Copy(t.Context(), "", []chat.File{file}, from.list, backupfiles.Discard); len(missing) > 0 || err != nil {
+			t.Errorf("backups%s: %v, %v", name, missing, err)
+		}
+	}
+}

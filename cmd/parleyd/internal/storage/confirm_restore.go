@@ -1,0 +1,84 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// ConfirmRestoreCommand returns parleyd confirm-restore.
+func ConfirmRestoreCommand(io cli.Stdio) *cobra.Command {
+	var data string
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "confirm-restore --data DIR",
+		Short: "Say that this restored cluster replaces the old one",
+		Long: "A cluster that was restored or recovered may be a drill beside the live one. So it only reads the old cluster's bucket,\n" +
+			"orders no certificates for its domain, and sends no notifications. confirm-restore ends that. Give it once, on any\n" +
+			"server that runs, when the old cluster has stopped for good. Never give it in a drill.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return confirmRestore(cmd.Context(), io, data, yes) },
+	}
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return cmd
+}
+
+func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) error {
+	if data == "" {
+		return cli.Usage("confirm-restore needs --data DIR")
+	}
+	home, o, err := readOutside(ctx, data)
+	if err != nil {
+		return err
+	}
+	if o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""; !o.BucketInherited && !o.DomainInherited && !o.PushInherited {
+		fmt.Fprintln(io.Out, "nothing waits for a confirmation")
+		return nil
+	}
+	if err := askWhetherReplaces(ctx, io, o, yes, "--yes"); err != nil {
+		return err
+	}
+	if o.BucketInherited { // uploads go to the disks now, and would fail afterwards
+		if err := tryBucket(ctx, data, o.Bucket.Place(), true); err != nil {
+			return err
+		}
+	}
+	if err := cli.Operate(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch}); err != nil {
+		return err
+	}
+	fmt.Fprintln(io.Out, "confirmed: this cluster replaces the old one")
+	return nil
+}
+
+// askWhetherReplaces says what a confirmation does, and fails unless it gets one: from a person, or by the named flag.
+func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
+	fmt.Fprintln(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
+	if o.BucketInherited {
+		fmt.Fprintf(io.Err, "  - DELETES each file in %s that it does not know. That includes all that the old cluster got after the backup\n", o.Bucket.Place())
+	}
+	if o.DomainInherited {
+		fmt.Fprintf(io.Err, "  - orders and renews the certificates of %s\n", o.Domain)
+	}
+	if o.PushInherited {
+		fmt.Fprintln(io.Err, "  - sends notifications to the devices that had subscribed, also of messages that were read after the backup")
+	}
+	if given {
+		return nil
+	}
+	if _, typed := cli.TerminalOf(io); !typed {
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), "if the old cluster has stopped for good and this is no drill, add "+flag)
+	}
+	answer, err := cli.PromptLine(ctx, io, "Has the old cluster stopped for good, and does this one replace it? Type yes to go on: ", false)
+	if err == nil && strings.TrimSpace(answer) != "yes" {
+		err = errors.New("nothing was changed")
+	}
+	return err
+}

@@ -1,0 +1,191 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/place"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/backup"
+)
+
+// fileSources are the places where a command looks for copies of files, in the order in which they were added.
+type fileSources struct {
+	data    string // the server whose credentials open a bucket of backups; empty: they are the environment's
+	list    backupfiles.Sources
+	closers []func()
+}
+
+func (s *fileSources) close() {
+	for _, done := range s.closers {
+		done()
+	}
+}
+
+// addServer adds the disk of the server in data.
+func (s *fileSources) addServer(data string) {
+	s.list = append(s.list, backupfiles.Source{Name: data, Get: realnet.FilesIn(data).Get})
+}
+
+// addPeers adds the other members of that server's cluster.
+func (s *fileSources) addPeers(data string) {
+	peers, err := realnet.DialFilePeers(data)
+	if err != nil { // it matters only if a file is not found elsewhere
+		s.addFailed("the other servers", err)
+	}
+	for _, p := range peers {
+		s.list, s.closers = append(s.list, backupfiles.Remote(realnet.NodeName(p.ID), p.Get)), append(s.closers, p.Close)
+	}
+}
+
+// addBuckets adds the buckets that the rows name, with the credentials of the server in data. There are two while files move.
+func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
+	added := map[string]bool{"": true}
+	for _, f := range rows.Files {
+		url := rows.Bucket(f)
+		if added[url] {
+			continue
+		}
+		added[url] = true
+		b, err := openBucket(data, url)
+		if err != nil {
+			s.addFailed("the bucket", err)
+			continue
+		}
+		remote := backupfiles.Remote("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) { return b.Get(ctx, f.Key().String()) })
+		s.list = append(s.list, backupfiles.Source{Name: remote.Name, Get: func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
+			if rows.Bucket(f) != url {
+				return nil, fs.ErrNotExist
+			}
+			return remote.Get(ctx, f)
+		}})
+	}
+}
+
+func (s *fileSources) addFailed(name string, err error) {
+	why := errors.New(err.Error()) // a missing key is not a missing file
+	s.list = append(s.list, backupfiles.Source{Name: name, Get: func(context.Context, chat.File) (io.ReadCloser, error) { return nil, why }})
+}
+
+// addBackup adds what a backup holds, or the folder beside it. file is what it was opened from.
+func (s *fileSources) addBackup(file string, b *backup.Backup) error {
+	switch {
+	case b.Contents != backup.Beside:
+		s.list = append(s.list, backupfiles.InBackup("the backup", b))
+	case bucket.IsURL(file):
+		return s.addBackupBucket(file)
+	case file != "-":
+		if real, err := filepath.EvalSymlinks(file); err == nil && !cli.Exists(filepath.Dir(file), backupfiles.FolderName) {
+			file = real
+		}
+		s.addFolder(filepath.Join(filepath.Dir(file), backupfiles.FolderName))
+	}
+	return nil
+}
+
+func (s *fileSources) addFolder(dir string) {
+	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""))
+}
+
+// addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files beside them.
+func (s *fileSources) addBackupBucket(url string) error {
+	at, err := bucket.Parse(url)
+	if err != nil {
+		return cli.Usage("%v", err)
+	}
+	if folder, name := at.Split(); strings.HasSuffix(name, ".backup") || name == backupfiles.FolderName {
+		at = folder
+	}
+	p := bucket.Open(at, bucket.CredentialsOf(s.data)).Place()
+	s.list = append(s.list, backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get))
+	return nil
+}
+
+// sourcesFlag lets people name more places.
+func sourcesFlag(cmd *cobra.Command, to *[]string) {
+	cmd.Flags().StringArrayVar(to, "files", nil, "also look for files in `SOURCE`: a backup, a folder of scheduled backups, or a server's directory; may be repeated")
+}
+
+// addNamed adds places that a person has named.
+func (s *fileSources) addNamed(ctx context.Context, names []string) error {
+	for _, name := range names {
+		if err := s.addOneNamed(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
+	if bucket.IsURL(name) {
+		return s.addBackupBucket(name)
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return cli.Misconfigured(fmt.Errorf("look for files: %w", err), "name a backup, a folder of scheduled backups, or a server's directory")
+	}
+	if info.IsDir() {
+		for _, folder := range []string{backupfiles.FolderName, "files", filepath.Join("backups", backupfiles.FolderName), "."} {
+			if cli.Exists(name, folder) {
+				s.addFolder(filepath.Join(name, folder))
+			}
+		}
+		return nil
+	}
+	b, done, err := openBackup(ctx, name, name)
+	if err != nil {
+		return err
+	}
+	s.closers = append(s.closers, done)
+	return s.addBackup(name, b)
+}
+
+// fileTally is what has become of the files that a command wanted.
+type fileTally struct {
+	wanted  []chat.File
+	missing []backupfiles.Missing
+}
+
+// String is like "7 files, 2.5 MiB", of those that were found.
+func (t fileTally) String() string {
+	bytes := backupfiles.Bytes(t.wanted)
+	for _, m := range t.missing {
+		bytes -= m.Size
+	}
+	return cli.AmountOfFiles(int64(len(t.wanted)-len(t.missing)), bytes)
+}
+
+// unexpected counts the missing files that the cluster has not given up as lost.
+func (t fileTally) unexpected() (n int64) {
+	for _, m := range t.missing {
+		if m.State != chat.FileLost {
+			n++
+		}
+	}
+	return n
+}
+
+// list has a line for each missing file.
+func (t fileTally) list() string {
+	var text strings.Builder
+	for _, m := range t.missing {
+		fmt.Fprintf(&text, "%s: %s: %s\n", cli.Either(m.State == chat.FileLost, "lost", "missing"), describeFile(m.File), cli.OneLine(m.Why))
+	}
+	return text.String()
+}
+
+func describeFile(f chat.File) string {
+	return fmt.Sprintf("file %d %q (%s)", f.ID, f.Name, cli.Size(f.Size).Rounded())
+}

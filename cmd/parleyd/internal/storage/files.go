@@ -1,0 +1,292 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// FilesCommand returns parleyd files.
+func FilesCommand(io cli.Stdio) *cobra.Command {
+	var data string
+	var all, asJSON bool
+	cmd := &cobra.Command{
+		Use:   "files",
+		Short: "List the files that are lost, or that a server lacks",
+		Long: "files lists the files that are lost, or that some member is not known to hold, with what each member has said.\n" +
+			"A member that is down cannot say what it holds. Files in a bucket are left out. parleyd status shows how much is stored.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return listFiles(cmd.Context(), io, data, all, asJSON) },
+	}
+	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list more than the first %d", filesShown))
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print all of them, as one JSON object")
+	cmd.AddCommand(newFilesLost(io, &data), newFilesImport(io, &data), newFilesBucket(io, &data))
+	return cmd
+}
+
+const filesShown = 50
+
+// survey is the files that are lost or lacking, as the server that runs in a directory knows them.
+type survey struct {
+	home *realnet.Home
+	list []replica.SurveyedFile // by id
+}
+
+func askSurvey(ctx context.Context, data string) (s survey, err error) {
+	if data == "" {
+		return s, cli.ErrNoData
+	}
+	for after, more := chat.FileID(0), true; more; {
+		err := cli.AskServer(ctx, data, func(ctx context.Context) error {
+			page, err := realnet.SurveyFiles(ctx, data, after)
+			if more = err == nil && page.More && len(page.List) > 0; err == nil {
+				s.list = append(s.list, page.List...)
+			}
+			return err
+		})
+		if err != nil {
+			return s, err
+		}
+		if more {
+			after = s.list[len(s.list)-1].ID
+		}
+	}
+	s.home, err = realnet.LoadHome(data)
+	return s, cli.ExplainDataError(data, err)
+}
+
+// fileView is one line of parleyd files.
+type fileView struct {
+	ID       chat.FileID `json:"id"`
+	Sum      string      `json:"sha256"`
+	Size     int64       `json:"size"`
+	Name     string      `json:"name"`
+	Lost     bool        `json:"lost"`
+	HeldBy   []string    `json:"held_by"`
+	Lacking  []string    `json:"lacking"`
+	NotHeard []string    `json:"not_heard"`
+}
+
+func (s survey) views(list []replica.SurveyedFile) []fileView {
+	views, members := []fileView{}, s.home.Configuration().IDs()
+	for _, f := range list {
+		silent := slices.DeleteFunc(slices.Clone(members), func(id raft.ID) bool { return slices.Contains(f.Holders, id) || slices.Contains(f.Lackers, id) })
+		views = append(views, fileView{f.ID, fmt.Sprintf("%x", f.Sum), f.Size, f.Name, f.State == chat.FileLost, nodeNames(f.Holders), nodeNames(f.Lackers), nodeNames(silent)})
+	}
+	return views
+}
+
+func nodeNames(ids []raft.ID) []string {
+	names := []string{}
+	for _, id := range ids {
+		names = append(names, realnet.NodeName(id))
+	}
+	return names
+}
+
+func printFileViews(io cli.Stdio, views []fileView) error {
+	names := func(list []string) string { return cli.Either(len(list) == 0, "-", strings.Join(list, " ")) }
+	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "ID\tSIZE\tSTATE\tHELD BY\tLACKING\tNOT HEARD\tNAME")
+	for _, f := range views {
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%q\n", f.ID, cli.Size(f.Size).Rounded(), cli.Either(f.Lost, "lost", "stored"), names(f.HeldBy), names(f.Lacking), names(f.NotHeard), f.Name)
+	}
+	return t.Flush()
+}
+
+func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool) error {
+	s, err := askSurvey(ctx, data)
+	if err != nil {
+		return err
+	}
+	views := s.views(s.list)
+	if asJSON {
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "files": views})
+	}
+	if len(views) == 0 {
+		_, err := fmt.Fprintln(io.Out, "no file is lost, and no server lacks one")
+		return err
+	}
+	// While a server is down all files are listed, so those with the fewest copies come first.
+	slices.SortStableFunc(views, func(a, b fileView) int { return len(a.HeldBy) - len(b.HeldBy) })
+	shown := views
+	if !all {
+		shown = views[:min(len(views), filesShown)]
+	}
+	if err := printFileViews(io, shown); err != nil {
+		return err
+	}
+	if n := len(views) - len(shown); n > 0 {
+		fmt.Fprintf(io.Out, "and %d more: --all lists them\n", n)
+	}
+	if len(views[0].HeldBy) == 0 {
+		fmt.Fprintf(io.Err, "to take files that no server holds from a backup or an old directory:  %s\n", cli.DirOf(data).Command("parleyd files import SOURCE"))
+	}
+	return nil
+}
+
+func newFilesLost(io cli.Stdio, data *string) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "lost ID...",
+		Short: "Give up lost files, so that neither status nor a change of servers waits for them",
+		Long: "lost is for files that are lost for good, or whose only copies are on servers that will not return. parleyd files shows their ids.\n" +
+			"People then see them as lost. Nothing is deleted: a file is back once a majority has it, as after parleyd files import SOURCE.",
+		RunE: func(cmd *cobra.Command, args []string) error { return loseFiles(cmd.Context(), io, *data, args, yes) },
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return cmd
+}
+
+func parseFileIDs(args []string) (ids []chat.FileID, err error) {
+	if len(args) == 0 {
+		return nil, cli.Usage("name the ids of the files: parleyd files shows them")
+	}
+	for _, arg := range args {
+		id, err := strconv.ParseUint(arg, 10, 64)
+		if err != nil || id == 0 {
+			return nil, cli.Usage("%.40q is no id of a file: parleyd files shows them", arg)
+		}
+		ids = append(ids, chat.FileID(id))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, yes bool) error {
+	ids, err := parseFileIDs(args)
+	if err != nil {
+		return err
+	}
+	s, err := askSurvey(ctx, data)
+	if err != nil {
+		return err
+	}
+	var chosen []replica.SurveyedFile
+	for _, id := range ids {
+		i, found := slices.BinarySearchFunc(s.list, id, func(f replica.SurveyedFile, id chat.FileID) int { return cmp.Compare(f.ID, id) })
+		if !found || s.list[i].State == chat.FileStored && s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.list[i].Holders, id) }) {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was changed: there is no file %d, or a majority or the bucket has it", id), "parleyd files shows who has what")
+		}
+		chosen = append(chosen, s.list[i])
+	}
+	if err := printFileViews(io, s.views(chosen)); err != nil {
+		return err
+	}
+	if !yes {
+		if err := confirmLoss(ctx, io, len(ids)); err != nil {
+			return err
+		}
+	}
+	for some := range slices.Chunk(ids, chat.MaxItems) {
+		err := cli.Operate(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
+		if refused, is := errors.AsType[*realnet.RefusedError](err); err != nil && !(is && refused.Code == chat.NoSuchFile) { // one was deleted just now
+			return err
+		}
+	}
+	fmt.Fprintf(io.Out, "declared %s lost. Keep the directories of the servers that are gone, in case they can still be read\n", cli.CountOfFiles(int64(len(ids))))
+	return nil
+}
+
+func confirmLoss(ctx context.Context, io cli.Stdio, n int) error {
+	const effect = "people see these files as lost, no alert reports them, and the cluster may give up the servers that have their last copies"
+	if _, typed := cli.TerminalOf(io); !typed {
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: "+effect), "add --yes to do it; "+importRemedy)
+	}
+	answer, err := cli.PromptLine(ctx, io, fmt.Sprintf("Warning: %s.\nType lost to give up %s: ", effect, cli.CountOfFiles(int64(n))), false)
+	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "lost") {
+		err = errors.New("nothing was changed")
+	}
+	return err
+}
+
+func newFilesImport(io cli.Stdio, data *string) *cobra.Command {
+	var scratch string
+	cmd := &cobra.Command{
+		Use:   "import SOURCE...",
+		Short: "Bring lost files back from a backup or an old directory",
+		Long: "import copies the files that this server lacks from each SOURCE: a backup, a folder of scheduled backups, or a server's\n" +
+			"directory. It checks each by its SHA-256. The server may run or be stopped. The other servers then fetch the files from\n" +
+			"it, and lost ones are back. It exits with 1 if a file is still missing.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return importFiles(cmd.Context(), io, *data, scratch, args)
+		},
+	}
+	cmd.Flags().StringVar(&scratch, "scratch", "", "`DIR` for a copy of the store of a server that has crashed (default the system's temporary directory)")
+	return cmd
+}
+
+func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, sources []string) error {
+	if len(sources) == 0 {
+		return cli.Usage("name a backup, a folder of scheduled backups, or a server's directory")
+	}
+	if data == "" {
+		return cli.ErrNoData
+	}
+	from := fileSources{data: data}
+	defer from.close()
+	if err := from.addNamed(ctx, sources); err != nil {
+		return err
+	}
+	runs := realnet.Runs(data)
+	wanted, err := lackingIn(ctx, data, scratch, runs)
+	if err != nil {
+		return err
+	}
+	t := fileTally{wanted: wanted}
+	if t.missing, err = backupfiles.Copy(ctx, "importing the files", wanted, from.list, realnet.FilesIn(data).Put); err != nil {
+		return cli.ExplainDataError(data, fmt.Errorf("import files: %w", err))
+	}
+	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
+	if runs {
+		if err := realnet.FindFiles(ctx, data); err != nil {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("tell the server of the files: %w", err), "it finds them when it starts again")
+		}
+	}
+	if n := int64(len(t.missing)); n > 0 {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("this server still lacks %s", cli.CountOfFiles(n)), "try other backups, and the directories of old servers")
+	}
+	return nil
+}
+
+// lackingIn gives the files that the server in data should have, or that are lost, and of which it has no good copy.
+func lackingIn(ctx context.Context, data, scratch string, runs bool) (files []chat.File, err error) {
+	if runs {
+		s, err := askSurvey(ctx, data)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range s.list {
+			if !slices.Contains(f.Holders, s.home.ID) {
+				files = append(files, f.File)
+			}
+		}
+		return files, nil
+	}
+	_, rec, err := realnet.RecoverWithProgress(ctx, data)
+	if err != nil {
+		return nil, cli.ExplainDataError(data, err)
+	}
+	rows, err := fileRowsOf(ctx, data, scratch, rec)
+	if err != nil {
+		return nil, cli.ExplainDataError(data, err)
+	}
+	t, _, err := checkDisk(ctx, data, &rows)
+	return missingFiles(t.missing), err
+}

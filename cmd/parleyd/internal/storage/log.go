@@ -1,0 +1,150 @@
+package storage
+
+import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// LogCommand returns parleyd log.
+func LogCommand(io cli.Stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "log", Short: "Look into a server's log", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	var data string
+	var from uint64
+	var limit int
+	inspect := &cobra.Command{
+		Use:   "inspect --data DIR",
+		Short: "List the entries of the log, and check it for damage and gaps",
+		Long: "inspect lists the log of a server that does not run: for each entry its index, term, cluster time,\n" +
+			"size and which command of which device it is. What people wrote is not shown.",
+		Args: cli.NoArgs,
+		RunE: func(*cobra.Command, []string) error { return inspectLog(io, data, from, limit) },
+	}
+	fl := inspect.Flags()
+	fl.StringVar(&data, "data", "", "`DIR` is the server's directory")
+	fl.Uint64Var(&from, "from", 0, "begin at the entry with this `INDEX`; without it, list the last entries")
+	fl.IntVar(&limit, "limit", 50, "list at most `N` entries; 0 lists all")
+	cmd.AddCommand(inspect)
+	return cmd
+}
+
+func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
+	switch {
+	case data == "":
+		return cli.Usage("log inspect needs --data DIR")
+	case limit < 0:
+		return cli.Usage("--limit is %d, want 0 or more", limit)
+	}
+	home, rec, err := realnet.Recover(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	listLog(io.Out, rec, raft.Index(from), limit)
+	if err := checkLog(rec); err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	fmt.Fprintf(io.Out, "no gap, chain intact: %d entries from %d to %d\n", len(rec.Raft.Entries), rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index)
+	fmt.Fprint(io.Err, describeEnd(home, realnet.LogEnd(rec), rec.Raft.Hard.Commit, "in its log"))
+	return nil
+}
+
+// describeEnd says where the log of a server ends that does not run, and where that is which the server did not know to be
+// committed: it may have been acknowledged.
+func describeEnd(h *realnet.Home, last raft.Mark, committed raft.Index, where string) string {
+	if last.Index == 0 {
+		return fmt.Sprintf("the log of %s is empty\n", realnet.NodeName(h.ID))
+	}
+	text := fmt.Sprintf("the log of %s ends with entry %d of term %d\n", realnet.NodeName(h.ID), last.Index, last.Term)
+	switch first := committed + 1; {
+	case first == last.Index:
+		text += fmt.Sprintf("entry %d was not known to be committed; it is %s\n", first, where)
+	case first < last.Index:
+		text += fmt.Sprintf("entries %d to %d were not known to be committed; they are %s\n", first, last.Index, where)
+	}
+	return text
+}
+
+// whoHasMore says how to find the server that has all that was acknowledged, if it need not be this one.
+func whoHasMore(h *realnet.Home) string {
+	if h.Alone() {
+		return ""
+	}
+	return fmt.Sprintf("%s does not run, and another server may have more. If a majority runs, back up one of those: that has everything\n"+
+		"acknowledged. Else look at %d of the servers' directories (parleyd log inspect): the log that ends with the highest term,\n"+
+		"and in that with the highest entry, has it\n", realnet.NodeName(h.ID), len(h.Configuration().Voters)/2+1)
+}
+
+// checkLog follows the chain from the compacted entry to the last.
+func checkLog(rec replica.Recovered) error {
+	last := rec.Raft.Compact
+	for i := range rec.Raft.Entries {
+		e := &rec.Raft.Entries[i]
+		want := raft.ChainNext(last.Chain, e)
+		switch {
+		case e.Index != last.Index+1:
+			return fmt.Errorf("entry %d follows entry %d", e.Index, last.Index)
+		case e.Term < last.Term:
+			return fmt.Errorf("entry %d is of term %d, the one before of %d", e.Index, e.Term, last.Term)
+		case e.Chain != want:
+			return fmt.Errorf("entry %d: its chain is %v, want %v", e.Index, e.Chain, want)
+		}
+		last = raft.Mark{Index: e.Index, Term: e.Term, Chain: e.Chain}
+	}
+	return nil
+}
+
+func listLog(w io.Writer, rec replica.Recovered, from raft.Index, limit int) {
+	entries := rec.Raft.Entries
+	switch {
+	case from == 0 && limit > 0 && limit < len(entries):
+		entries = entries[len(entries)-limit:]
+	case from > rec.Raft.Compact.Index:
+		entries = entries[min(from-rec.Raft.Compact.Index-1, raft.Index(len(entries))):]
+	}
+	if limit > 0 && limit < len(entries) {
+		entries = entries[:limit]
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "INDEX\tTERM\tTIME\tBYTES\tCOMMITTED\tDEVICE\tNUMBER\tWHAT")
+	for i := range entries {
+		e := &entries[i]
+		device, number, what := describeEntry(e)
+		fmt.Fprintf(t, "%d\t%d\t%v\t%d\t%t\t%s\t%s\t%s\n", e.Index, e.Term, time.Duration(e.Time).Round(time.Millisecond),
+			len(e.Data), e.Index <= rec.Raft.Hard.Commit, device, number, what)
+	}
+	t.Flush()
+}
+
+func describeEntry(e *raft.Entry) (device, number, what string) {
+	if e.Kind == raft.Configuration {
+		members, _ := raft.MembersOf(e)
+		return "-", "-", fmt.Sprint("members: ", members)
+	}
+	if e.Kind != raft.Command {
+		return "-", "-", "the leader's first"
+	}
+	req, err := replica.DecodeRequest(e.Data)
+	if err != nil {
+		return "-", "-", fmt.Sprintf("unreadable: %v", err)
+	}
+	what = chat.InfoOf(req.Command).Name
+	if c, ok := req.Command.(chat.ByOperator); ok {
+		return "operator", fmt.Sprint(c.Seq), chat.InfoOf(c.Command).Name
+	}
+	if !req.Numbered {
+		return "-", "-", what
+	}
+	return fmt.Sprintf("%.4x", req.Device), fmt.Sprint(req.DSeq), what
+}

@@ -1,0 +1,306 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/sqlite"
+	"parley/realnet/web"
+)
+
+// reportName is the file in a recovered directory that says what was kept and what is missing.
+const reportName = "recovered.txt"
+
+// recovery makes a new cluster of one out of a stopped server.
+type recovery struct {
+	data, advertise, listen string
+	force, damaged, trial   bool
+	sources                 []string // of files
+	report                  strings.Builder
+}
+
+// RecoverCommand returns parleyd recover.
+func RecoverCommand(std cli.Stdio) *cobra.Command {
+	var r recovery
+	cmd := &cobra.Command{
+		Use:   "recover --data DIR",
+		Short: "Go on with this server alone, when the majority is gone for good",
+		Long: "recover makes a new cluster of one out of the stopped server in DIR, with all that its log holds. What only\n" +
+			"the lost servers had is gone. The server keeps its name and key, so people stay logged in. The old files are\n" +
+			"kept in DIR. Run it on one server only; the others come back with parleyd join. An old server that\n" +
+			"meets the new cluster stops for good.\n\n" +
+			"The files that people have sent stay in place, and are checked. Those that this server lacks are fetched from servers\n" +
+			"that still answer and from --files, or else listed.",
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), std) },
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&r.data, "data", "", "`DIR` is the server's directory")
+	fl.StringVar(&r.advertise, "advertise", "", "`host:port` at which servers and clients reach it (default as before)")
+	fl.StringVar(&r.listen, "listen", "", "`host:port` to listen on (default --advertise, or as before)")
+	fl.BoolVar(&r.force, "force", false, "go on although other servers answer")
+	fl.BoolVar(&r.trial, "trial", false, "DIR is a copy, and this is a drill: the new cluster never stops the old servers")
+	fl.BoolVar(&r.damaged, "damaged", false, "keep the data that is intact, and list the rest (default if the store is found damaged)")
+	sourcesFlag(cmd, &r.sources)
+	return cmd
+}
+
+func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
+	if r.data == "" {
+		return cli.Usage("recover needs --data DIR")
+	}
+	if err := realnet.CheckAdvertised(r.advertise); r.advertise != "" && err != nil {
+		return cli.Usage("--advertise: %v", err)
+	}
+	kept, err := realnet.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
+		return r.create(ctx, next, scratch, hold)
+	})
+	if err != nil {
+		return cli.ExplainDataError(r.data, err)
+	}
+	report, err := os.ReadFile(filepath.Join(r.data, reportName))
+	fmt.Fprintf(std.Out, "%sthe old files are kept in %s\n", report, kept)
+	dir := cli.DirOf(r.data)
+	fmt.Fprintf(std.Err, "run it with:  %s\nthen add servers with:  %s\n%s", dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())
+	return err
+}
+
+func (r *recovery) advice() string {
+	if r.trial {
+		return ""
+	}
+	return "never start the old servers again: until they meet the new cluster, devices that have not seen it would go on with them\n" +
+		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
+}
+
+// create makes the new server's directory.
+func (r *recovery) create(ctx context.Context, next, scratch string, hold func() error) error {
+	old, err := realnet.LoadHome(r.data)
+	if err != nil {
+		return err
+	}
+	if old.Configuration().Removed(old.ID) && (!r.force || r.advertise == "") {
+		return cli.Misconfigured(realnet.ErrRemoved, "it lacks all that came after that. If no other directory is left, add --force and --advertise HOST:PORT")
+	}
+	address := cmp.Or(r.advertise, old.Address(old.ID))
+	if r.trial && slices.ContainsFunc(old.Servers(), func(m realnet.Member) bool { return replica.SameAddress(m.Address, address) }) {
+		return cli.Usage("--trial needs an address that no member has: add --advertise HOST:PORT")
+	}
+	if err := r.mustOwnFiles(old, address); err != nil {
+		return err
+	}
+	from := fileSources{data: r.data}
+	defer from.close()
+	if err := from.addNamed(ctx, r.sources); err != nil {
+		return err
+	}
+	file := filepath.Join(scratch, "backup")
+	var claim string
+	err = r.read(ctx, scratch, func(w *realnet.Whole) error {
+		answering, err := r.askOthers(ctx, w)
+		if err := errors.Join(hold(), err); err != nil {
+			return err
+		}
+		r.describe(w)
+		claim = r.claim(w, address, answering)
+		defer ShowSnapshotProgress(ctx, r.data, scratch)()
+		return w.Export(func(s replica.Snapshot, from io.Reader) error {
+			f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+			if err != nil {
+				return err
+			}
+			return errors.Join(backup.Write(f, old, s, from, time.Now()), f.Close())
+		})
+	})
+	if err != nil {
+		return err
+	}
+	b, done, err := openBackup(ctx, file, file)
+	if err != nil {
+		return err
+	}
+	defer done()
+	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
+	if err != nil {
+		return err
+	}
+	if !r.trial { // servers of all earlier clusters may return
+		copy(birth.Ancestors, old.Ancestors)
+	}
+	birth.Ancestors[len(old.Ancestors)].Claim = claim
+	home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
+	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
+		return err
+	}
+	if err := r.gatherFiles(ctx, b, &from); err != nil {
+		return err
+	}
+	if err := r.spareUnnamed(ctx, b, next, birth.Epoch); err != nil {
+		return err
+	}
+	if err := errors.Join(r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b)); err != nil {
+		return err
+	}
+	if !r.trial {
+		r.report.WriteString(confirmAdvice(r.data, b))
+	}
+	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
+	f, err := os.OpenFile(filepath.Join(next, reportName), os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(r.report.String())
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// protectBackups keeps the new cluster from deleting backups that it cannot replace. Those of a damaged store may hold more than it
+// does. Those of a copy belong to the original, and so does the folder unless the copy takes its address.
+func (r *recovery) protectBackups(old *realnet.Home, address string) error {
+	isCopy := r.trial || !old.InPlace(address)
+	if !isCopy && !r.damaged {
+		return nil
+	}
+	changes := setup.Remembered{spareEarlier: "yes"}
+	if plan, _ := recallPlan(r.data, nil); isCopy && plan.Dir != "" && plan.own.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
+		changes["backups"] = ""
+		fmt.Fprintf(&r.report, "the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.Dir)
+	}
+	return setup.Remember(r.data, changes)
+}
+
+// forgetAddresses keeps a copy at another address from taking the ports of the original. It also lets --listen count.
+func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
+	known, _ := setup.Recall(r.data) // the next start reports a damaged file
+	isCopy := (r.trial || !old.InPlace(address)) && !replica.SameAddress(address, old.Address(old.ID))
+	changes := setup.Remembered{}
+	for _, name := range setup.AddressFlags {
+		if known[name] != "" && known[name] != setup.Off && (isCopy || name == "listen" && r.listen != "") {
+			changes[name] = ""
+			fmt.Fprintf(&r.report, "--%s %s is not remembered any more\n", name, cli.OneLine(known[name]))
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return setup.Remember(r.data, changes)
+}
+
+// protectDomain keeps a drill away from the cluster's domain. It has valid certificates, so people could not tell it from the original
+// if it took port 443 while that restarts. Its orders would also use up the original's validations.
+func (r *recovery) protectDomain(b *backup.Backup) error {
+	if !r.trial || !hasDomain(b) && web.RequestedDomain(r.data) == "" {
+		return nil
+	}
+	r.report.WriteString("--web off is remembered, so that this drill neither serves the cluster's domain nor orders certificates. " +
+		"For its page, run parleyd domain off on it, and start it once with --web default\n")
+	return setup.Remember(r.data, setup.Remembered{"web": setup.Off})
+}
+
+// claim is what stops the old servers.
+func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) string {
+	if r.trial {
+		return ""
+	}
+	claim, stops := w.RecoveryClaim(address, answering)
+	if !stops {
+		r.report.WriteString("the old cluster still runs, so its servers will not stop when they meet this one\n")
+	} else if !w.Home.InPlace(address) {
+		r.report.WriteString("this directory may be a copy, so old servers stop only if they meet this one at a member's address\n")
+	}
+	return claim
+}
+
+// read gives take all that the server holds, or what is sound of it.
+func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.Whole) error) error {
+	if !r.damaged {
+		err := realnet.ReadWhole(ctx, r.data, scratch, take)
+		if refused := new(sqlite.Refused); !errors.As(err, &refused) || refused.Reason != sqlite.Damaged {
+			return err
+		}
+		r.damaged = true
+		fmt.Fprintf(&r.report, "the store is damaged: %v\n", err)
+	}
+	return realnet.ReadDamaged(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
+		for _, what := range missing {
+			fmt.Fprintf(&r.report, "missing, or not certain: %s\n", what)
+		}
+		return take(w)
+	})
+}
+
+// describe says where the log ends, and names the entries that were not known to be committed.
+func (r *recovery) describe(w *realnet.Whole) {
+	end := realnet.LogEnd(w.Found)
+	r.report.WriteString(describeEnd(w.Home, end, w.Committed, "kept"))
+	if w.Committed < end.Index {
+		found := w.Found
+		found.Raft.Hard.Commit = w.Committed
+		listLog(&r.report, found, w.Committed+1, 0)
+	}
+}
+
+// askOthers says which members answer. Without --force it refuses to recover if a server that answers shows a better way.
+func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) (answering []raft.ID, err error) {
+	if r.trial { // the cluster may well run
+		return nil, nil
+	}
+	keys, err := realnet.ReadKeys(r.data)
+	if err != nil && r.force {
+		return nil, nil
+	} else if err != nil {
+		return nil, cli.Misconfigured(err, "--force recovers without asking the other servers")
+	}
+	c, err := realnet.NewClient(realnet.ClientConfig{
+		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true, Agent: "parleyd recover",
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, status.AnswerSlowlyWithin)
+	defer cancel()
+	var running []string
+	for _, s := range c.Status(ctx) {
+		switch ours := s.ClusterID == hex.EncodeToString(w.Home.Cluster[:]); {
+		case s.Err != nil:
+		case !r.force && !ours && s.Epoch > w.Home.Epoch:
+			return nil, cli.Misconfigured(fmt.Errorf("the server at %s was recovered already", s.Address),
+				"join it: parleyd invite server there, parleyd join --data NEW_DIR here. --force makes a second cluster")
+		case !r.force && ours && s.Commit > uint64(realnet.LogEnd(w.Found).Index):
+			return nil, cli.Misconfigured(fmt.Errorf("the server at %s has more than this one", s.Address),
+				"start this server again, or stop that one and recover there. --force gives up what it has")
+		case ours:
+			running = append(running, s.Address)
+		}
+	}
+	if len(running) > 0 && !r.force {
+		return nil, cli.Misconfigured(fmt.Errorf("servers of this cluster still run, at %s", strings.Join(running, ", ")),
+			"if they are a majority with this one, start it: "+cli.DirOf(r.data).StartCommand()+"; then parleyd members remove NAME drops a lost one. "+
+				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). --force goes on all the same")
+	}
+	for _, m := range w.Home.Servers() {
+		if slices.Contains(running, m.Address) {
+			answering = append(answering, m.ID)
+		}
+	}
+	return answering, nil
+}

@@ -1,0 +1,8 @@
+//go:build !unix
+
+package storage
+
+import "io/fs"
+
+// sameDisk cannot tell file systems apart on this system.
+func sameDisk(_, _ fs.FileInfo) bool { return true }

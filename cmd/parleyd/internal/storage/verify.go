@@ -1,0 +1,179 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/progress"
+	"parley/realnet/sqlite"
+)
+
+// verification is what to look at.
+type verification struct {
+	data, since, scratch string
+	deep                 bool
+	files                backup.FileRows // as far as the rows were read
+}
+
+// VerifyCommand returns parleyd verify.
+func VerifyCommand(io cli.Stdio) *cobra.Command {
+	var v verification
+	cmd := &cobra.Command{
+		Use:   "verify --data DIR",
+		Short: "Check a server's data for damage",
+		Long: "verify opens the store of a stopped server, as the server would. It reads every row, and checks the store's identity,\n" +
+			"the order of its rows, its checksums and the hash chain of its log.\n\n" +
+			"With --deep it also replays the log from the first entry, in a copy, and checks that this gives the stored rows.\n" +
+			"Servers drop old entries. If the first ones are gone, give --since a backup of this cluster that reaches into the\n" +
+			"entries that are left: the replay then begins with that backup.\n\n" +
+			"It also hashes each file that people have sent, and lists those that are damaged or missing. If the server runs,\n" +
+			"verify has it check only its files, and fetch the bad ones again.\n\n" +
+			"To compare the data of servers that run, use parleyd status.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return v.run(cmd.Context(), io) },
+	}
+	cmd.Flags().StringVar(&v.data, "data", "", "`DIR` is the server's directory")
+	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log, and compare the result with the rows")
+	cmd.Flags().StringVar(&v.since, "since", "", "replay the log from the backup in `FILE`; implies --deep")
+	ScratchFlag(cmd, &v.scratch, "the system's temporary directory")
+	return cmd
+}
+
+func (v *verification) run(ctx context.Context, io cli.Stdio) error {
+	if v.data == "" {
+		return cli.Usage("verify needs --data DIR")
+	}
+	if v.deep || v.since != "" {
+		return v.inDepth(ctx, io)
+	}
+	if own := ownFiles(ctx, v.data); own.GetAll().GetFiles() > 0 {
+		return verifyRunning(ctx, io, v.data, own)
+	}
+	home, rec, err := realnet.RecoverWithProgress(ctx, v.data)
+	if err == nil {
+		err = describeStore(io, home, rec)
+	}
+	if err == nil {
+		v.files, err = fileRowsOf(ctx, v.data, v.scratch, rec)
+	}
+	if err != nil {
+		return cli.ExplainDataError(v.data, err)
+	}
+	end := realnet.LogEnd(rec)
+	if n := end.Index - rec.Raft.Applied; n > 0 {
+		fmt.Fprintf(io.Out, "its log has %d more entries than its rows; the server applies them when it starts\n", n)
+	}
+	fmt.Fprint(io.Err, describeEnd(home, end, rec.Raft.Hard.Commit, "in its log"))
+	if err := v.checkFiles(ctx, io, home); err != nil {
+		return err
+	}
+	fmt.Fprintln(io.Out, "sound, but the log was not replayed; --deep does that")
+	return nil
+}
+
+func describeStore(io cli.Stdio, h *realnet.Home, rec replica.Recovered) error {
+	if err := checkLog(rec); err != nil {
+		return err
+	}
+	fmt.Fprintf(io.Out, "%s of cluster %s: term %d, log %d to %d, applied %d, digest %v\n", realnet.NodeName(h.ID), h.Name,
+		rec.Raft.Hard.Term, rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index, rec.Raft.Applied, rec.Digest)
+	return nil
+}
+
+// inDepth looks at all that the server holds, its log applied.
+func (v *verification) inDepth(ctx context.Context, io cli.Stdio) error {
+	return InScratch(ctx, ScratchRemedy, []string{TempDir(v.scratch)}, func(own string) error {
+		err := realnet.ReadWhole(ctx, v.data, own, func(w *realnet.Whole) error {
+			if err := describeStore(io, w.Home, w.Found); err != nil {
+				return err
+			}
+			if err := v.rows(ctx, io, w.Store, own); err != nil {
+				return err
+			}
+			fmt.Fprint(io.Err, describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here"))
+			if err := v.history(ctx, io, w, own); err != nil {
+				return err
+			}
+			return v.checkFiles(ctx, io, w.Home)
+		})
+		return cli.ExplainDataError(v.data, scratchError(err, filepath.Dir(own), 2*DirSize(filepath.Join(v.data, "store"))))
+	})
+}
+
+// rows reads each row.
+func (v *verification) rows(ctx context.Context, io cli.Stdio, s *sqlite.Store, scratch string) error {
+	rows := 0
+	snap, err := readRows(ctx, v.data, s, scratch, func(r row.Row) error { rows++; return v.files.Take(r) })
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(io.Out, "sound: %d rows read, each as it was written, together with digest %v\n", rows, snap.Digest)
+	return nil
+}
+
+// readRows gives take each row of s, a copy in scratch of the store in data.
+func readRows(ctx context.Context, data string, s *sqlite.Store, scratch string, take func(row.Row) error) (snap replica.Snapshot, err error) {
+	end := ShowSnapshotProgress(ctx, data, scratch)
+	spool, err := s.Export()
+	end()
+	if err != nil {
+		return snap, err
+	}
+	snap = spool.Snapshot()
+	line := progress.From(ctx)
+	load := func(offset uint64, n int) ([]byte, error) {
+		line.Set(int64(offset))
+		return spool.Load(offset, n)
+	}
+	defer line.Start("checking the rows", int64(snap.Size), progress.Bytes)()
+	return snap, errors.Join(replica.ReadSnapshot(snap, load, replica.Catalogue(), take), spool.Close())
+}
+
+// history says whether the rows are what the log makes of an empty cluster, or of a backup.
+func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Whole, scratch string) error {
+	if v.since == "" {
+		err := followsFrom(ctx, io, w, realnet.Origin{Scratch: scratch}, "an empty cluster")
+		var cut *realnet.NoLog
+		if errors.As(err, &cut) {
+			fmt.Fprintf(io.Out, "to check these rows against the log, add --since BACKUP: %v\n", err)
+			return nil
+		}
+		return err
+	}
+	return withBackup(ctx, io, v.since, scratch, func(b *backup.Backup) error {
+		from := realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Anew: b.Sum == w.Home.Backup, Scratch: scratch}
+		err := followsFrom(ctx, io, w, from, "the backup")
+		var cut *realnet.NoLog
+		if errors.As(err, &cut) {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("the log does not go on from %s, at entry %d: %w", v.since, from.Snapshot.Mark.Index, err),
+				"use a backup of this cluster that ends at an entry which is still in the log")
+		}
+		return err
+	})
+}
+
+func followsFrom(ctx context.Context, io cli.Stdio, w *realnet.Whole, from realnet.Origin, origin string) error {
+	end := progress.From(ctx).Start("starting from "+origin, int64(from.Snapshot.Size), progress.Bytes)
+	digest, err := w.Retrace(ctx, from)
+	end()
+	switch {
+	case err != nil:
+		return err
+	case digest == w.Found.Digest:
+		fmt.Fprintf(io.Out, "right: the rows match the log, replayed on %s\n", origin)
+		return nil
+	}
+	hint := "parleyd condemn --data DIR makes it fetch the rows from the other servers"
+	if w.Home.Alone() {
+		hint = "there is no other server to take them from: restore a backup that was made before, or go on with these"
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are wrong: the log, replayed on %s, gives digest %v; the rows have %v", origin, digest, w.Found.Digest), hint)
+}

@@ -1,0 +1,115 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/progress"
+	"parley/realnet/wire"
+)
+
+// fileRowsOf gives the files of the stopped server in data, whose store holds rec. After a crash the newest are only in its log,
+// which is then applied to a copy.
+func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered) (files backup.FileRows, err error) {
+	if realnet.LogEnd(rec).Index == rec.Raft.Applied || !cli.Exists(data, "files") {
+		for _, r := range rec.Hot {
+			if err := files.Take(r); err != nil {
+				return files, err
+			}
+		}
+		return files, nil
+	}
+	err = InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
+		err := realnet.ReadWhole(ctx, data, own, func(w *realnet.Whole) error {
+			_, err := readRows(ctx, data, w.Store, own, files.Take)
+			return err
+		})
+		return scratchError(err, filepath.Dir(own), 2*DirSize(filepath.Join(data, "store")))
+	})
+	return files, err
+}
+
+// checkDisk hashes the copies that the server in data has. It needs none of a file that is in the bucket in force; those are only counted.
+func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
+	var own fileSources
+	own.addServer(data)
+	t.missing, err = backupfiles.Copy(ctx, "checking the files", rows.Files, own.list, backupfiles.Discard)
+	excused := map[chat.FileID]bool{}
+	t.missing = slices.DeleteFunc(t.missing, func(m backupfiles.Missing) bool {
+		if excused[m.ID] = m.Why == backupfiles.NoCopy && rows.InBucket(m.File); excused[m.ID] {
+			onlyInBucket++
+		}
+		return excused[m.ID]
+	})
+	t.wanted = slices.DeleteFunc(slices.Clone(rows.Files), func(f chat.File) bool { return excused[f.ID] })
+	return t, onlyInBucket, err
+}
+
+// checkFiles hashes the files of a stopped server.
+func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+	t, inBucket, err := checkDisk(ctx, v.data, &v.files)
+	if err != nil {
+		return err
+	}
+	describeFiles(io.Out, t)
+	if fmt.Fprint(io.Out, t.list()); inBucket > 0 {
+		fmt.Fprintf(io.Out, "not checked: %s in the bucket\n", cli.CountOfFiles(inBucket))
+	}
+	if t.unexpected() == 0 {
+		return nil
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are sound, but it lacks a good copy of %s", cli.CountOfFiles(t.unexpected())),
+		cli.Either(home.Alone(), importRemedy, "start it, and run parleyd verify again: then it fetches them from the other servers"))
+}
+
+const importRemedy = "parleyd files import SOURCE takes them from a backup"
+
+// ownFiles asks the server that runs in data about its files. It gives nil if none runs, or it does not tell.
+func ownFiles(ctx context.Context, data string) *wire.FileStatus {
+	home, err := realnet.LoadHome(data)
+	keys, unknown := realnet.ReadKeys(data)
+	if err != nil || unknown != nil || !realnet.Runs(data) {
+		return nil
+	}
+	answers, _ := status.AskEach(ctx, append(status.LocalAddresses(home), home.Address(home.ID)), map[string]bool{}, keys)
+	for _, r := range answers {
+		if r.GetId() == uint64(home.ID) && string(r.GetCluster()) == string(home.Cluster[:]) {
+			return r.GetFiles()
+		}
+	}
+	return nil
+}
+
+// verifyRunning has a server hash its files. Nobody else can read its rows while it runs.
+func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.FileStatus) error {
+	var good, bytes, bad int64
+	line := progress.From(ctx)
+	end, out := line.Start("checking the files", before.GetHeld().GetBytes(), progress.Bytes), line.Above(io.Out)
+	err := realnet.CheckFiles(ctx, data, func(key chat.FileKey, n int64, damaged bool) {
+		if line.Add(n); damaged {
+			bad++
+			fmt.Fprintf(out, "damaged or missing: file %d\n", key.ID)
+		} else {
+			good, bytes = good+1, bytes+n
+		}
+	})
+	if end(); err != nil {
+		return cli.ExplainCallError(data, err)
+	}
+	fmt.Fprintf(io.Out, "files: %s, each with the right SHA-256\n", cli.AmountOfFiles(good, bytes))
+	fmt.Fprintln(io.Out, "the rows were not checked, because the server runs; it checks them itself")
+	if bad == 0 {
+		return nil
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("it had no good copy of %s", cli.CountOfFiles(bad)),
+		"it fetches them from the other servers. parleyd files shows those that it still lacks, and "+importRemedy)
+}
