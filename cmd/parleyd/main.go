@@ -42,33 +42,29 @@ func run(args []string, io cli.Stdio) int {
 	return cli.Report(cli.CompleteHints(root.ExecuteContextC(progress.With(ctx, progress.New(io.Err)))), io.Err)
 }
 
+type commands []func(cli.Stdio) *cobra.Command
+
+// groups lists the commands, under their titles in the help.
+var groups = []struct {
+	title    string
+	commands commands
+}{
+	{"Running servers:", commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.Command}},
+	{"The cluster:", commands{status.Command, status.HealthCommand, admin.MembersCommand, admin.LeadCommand, admin.SetCommand,
+		setup.DomainCommand, admin.UpgradeCommand}},
+	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, admin.RoomCommand, admin.RetentionCommand}},
+	{"Backups and data:", commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
+		slack.ExportCommand}},
+	{"Checks and repair:", commands{storage.VerifyCommand, storage.LogCommand, storage.CondemnCommand, storage.RecoverCommand}},
+}
+
 // newRoot builds the command tree.
 func newRoot(io cli.Stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parleyd",
 		Short: "Run servers of a Parley cluster",
-		Long: "parleyd runs the servers of a Parley cluster.\n\n" +
-			"  parleyd dev       three servers on this machine, to try things out\n" +
-			"  parleyd init      make a server's directory\n" +
-			"  parleyd serve     run it\n" +
-			"  parleyd join      make one more server, and run it\n" +
-			"  parleyd members   list or remove servers\n" +
-			"  parleyd status    show the state of the cluster\n" +
-			"  parleyd health    check one server, for a container\n" +
-			"  parleyd set       show or change settings\n" +
-			"  parleyd domain    serve the page over HTTPS, with certificates that renew themselves\n" +
-			"  parleyd user      list and manage accounts\n" +
-			"  parleyd bot       make accounts for programs, and revoke their tokens\n" +
-			"  parleyd room      list, manage, clean up and delete rooms\n" +
-			"  parleyd retention show or set after how many days messages are erased\n" +
-			"  parleyd files     list files that are lost or that a server lacks, and choose a bucket for them\n" +
-			"  parleyd invite    print a string with which a person or a server can join\n" +
-			"  parleyd import    bring people and their history from Slack\n" +
-			"  parleyd export    write people, rooms, messages and files as a zip in Slack's format\n" +
-			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
-			"  parleyd verify    check a server's data for damage\n" +
-			"  parleyd condemn   say whose data is wrong, when servers differ and none is known to be right\n" +
-			"  parleyd upgrade   put the newest features in force, when all servers run the new version",
+		Long: "parleyd runs the servers of a Parley cluster, and looks after them. To try things out, run parleyd dev.\n" +
+			"To set up a cluster, begin with parleyd init.",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
@@ -82,12 +78,15 @@ func newRoot(io cli.Stdio) *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return cli.Fail(cli.ExitUsage, err, cmd.CommandPath()+" --help shows its flags")
 	})
-	root.AddCommand(serve.InitCommand(io), serve.Command(io), serve.DevCommand(io), status.Command(io), storage.VerifyCommand(io), storage.CondemnCommand(io), admin.InviteCommand(io), admin.UpgradeCommand(io), status.HealthCommand(io), newVersion(io))
-	for _, c := range root.Commands() {
-		c.Args = cli.NoArgs
+	for _, group := range groups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+		for _, newCommand := range group.commands {
+			cmd := newCommand(io)
+			cmd.GroupID = group.title
+			root.AddCommand(cmd)
+		}
 	}
-	root.AddCommand(storage.BackupCommand(io), storage.RecoverCommand(io), storage.ConfirmRestoreCommand(io), storage.LogCommand(io), admin.UserCommand(io), admin.BotCommand(io), admin.RoomCommand(io), admin.SetCommand(io), admin.RetentionCommand(io))
-	root.AddCommand(serve.JoinCommand(io), admin.MembersCommand(io), admin.LeadCommand(io), setup.DomainCommand(io), storage.FilesCommand(io), slack.ImportCommand(io), slack.ExportCommand(io))
+	root.AddCommand(newVersion(io))
 	root.AddCommand(helpTopics()...)
 	findsData(root)
 	return root
@@ -95,21 +94,25 @@ func newRoot(io cli.Stdio) *cobra.Command {
 
 func newVersion(io cli.Stdio) *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Print the version",
+		Use: "version", Short: "Print the version", Args: cli.NoArgs,
 		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.Out, "parleyd", realnet.BuildVersion()) },
 	}
 }
 
 // findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a directory
-// (init, join, serve, restore, recover, condemn) never guess. status has rules of its own: see statusFlags.whom.
+// (init, join, serve, restore, recover, condemn) never guess. status has rules of its own.
 func findsData(root *cobra.Command) {
-	for path, find := range map[string]func() (string, error){
-		"invite": cli.FindCluster, "members": cli.FindCluster, "lead": cli.FindCluster, "set": cli.FindCluster, "user": cli.FindCluster, "room": cli.FindCluster,
-		"upgrade": cli.FindCluster, "domain": cli.FindCluster, "files": cli.FindCluster, "backup create": cli.FindBackupSource, "backup schedule": cli.FindServer,
-		"import":          cli.FindCluster,
-		"confirm-restore": cli.FindCluster, "retention": cli.FindCluster, "bot": cli.FindCluster, "verify": cli.FindServer, "health": cli.FindServer, "log inspect": cli.FindServer,
-		"export": cli.FindCluster,
-	} {
+	finders := map[string]func() (string, error){
+		"backup create":   cli.FindBackupSource,
+		"backup schedule": cli.FindServer,
+		"health":          cli.FindServer,
+		"log inspect":     cli.FindServer,
+		"verify":          cli.FindServer,
+	}
+	for name := range strings.FieldsSeq("bot confirm-restore domain export files import invite lead members retention room set upgrade user") {
+		finders[name] = cli.FindCluster
+	}
+	for path, find := range finders {
 		c, _, _ := root.Find(strings.Fields(path)) // a test runs each
 		c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 			flag := cmd.Flag("data")

@@ -34,8 +34,8 @@ func BotCommand(io cli.Stdio) *cobra.Command {
 			"Bots wait for feature level 7: see parleyd upgrade.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	bot.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
-	bot.PersistentFlags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.DataFlag(bot.PersistentFlags(), &f.data, cli.RunningServer)
+	cli.JSONFlag(bot.PersistentFlags(), &f.json)
 	add := func(use, short string, run func(ctx context.Context, name string) error) {
 		bot.AddCommand(&cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {

@@ -41,7 +41,7 @@ func (f *roomFlags) newDelete(io cli.Stdio) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&f.confirmed, "confirm", "", confirmUsage)
-	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(cmd.Flags(), &f.json)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd
 }

@@ -32,10 +32,11 @@ func InviteCommand(io cli.Stdio) *cobra.Command {
 		Short: "Print a string with which a person can join",
 		Long: "invite prints an invite for parley join: the servers' addresses and keys, and a secret code that lets\n" +
 			"somebody sign up. The server in DIR must run. Administrators do the same with parley invite.",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), io) },
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cli.DataFlag(fl, &f.data, cli.AnyServer)
 	fl.IntVar(&f.uses, "uses", 1, "`N` people can sign up with it")
 	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "whoever uses it becomes an administrator")
@@ -98,8 +99,8 @@ func newInviteList(io cli.Stdio) *cobra.Command {
 			return printInvites(io, open, asJSON, "invites", "")
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
+	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
+	cli.JSONFlag(cmd.Flags(), &asJSON)
 	return cmd
 }
 
@@ -121,8 +122,8 @@ func newInviteRevoke(io cli.Stdio) *cobra.Command {
 			return printInvites(io, revoked, asJSON, "revoked", "revoked: ")
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
+	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
+	cli.JSONFlag(cmd.Flags(), &asJSON)
 	return cmd
 }
 

@@ -30,8 +30,8 @@ func MembersCommand(io cli.Stdio) *cobra.Command {
 		Args:  cli.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return status.ShowMembers(cmd.Context(), io, data, asJSON) },
 	}
-	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
+	cli.DataFlag(cmd.PersistentFlags(), &data, cli.AnyServer)
+	cli.JSONFlag(cmd.Flags(), &asJSON)
 	cmd.AddCommand(&cobra.Command{
 		Use:   "remove NAME...",
 		Short: "Remove servers for good",
@@ -68,7 +68,7 @@ func LeadCommand(io cli.Stdio) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cli.DataFlag(cmd.Flags(), &data, cli.AnyServer)
 	return cmd
 }
 
@@ -171,7 +171,7 @@ func newInviteServer(io cli.Stdio) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cli.DataFlag(cmd.Flags(), &data, cli.AnyServer)
 	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "write the token to `FILE`, instead of printing it")
 	return cmd

@@ -51,9 +51,9 @@ func RetentionCommand(io cli.Stdio) *cobra.Command {
 			return f.show(cmd.Context(), io)
 		},
 	}
-	cmd.Flags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(cmd.Flags(), &f.json)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd
 }

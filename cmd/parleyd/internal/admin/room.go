@@ -25,7 +25,7 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 		Use: "room", Short: "List, manage, clean up and delete rooms", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	room.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(room.PersistentFlags(), &f.data, cli.RunningServer)
 	clean := &cobra.Command{
 		Use:   "clean NAME|--abandoned --data DIR",
 		Short: "Archive all rooms that one account has created",

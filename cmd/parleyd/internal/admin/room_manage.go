@@ -37,7 +37,7 @@ func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(cmd.Flags(), &f.json)
 	return cmd
 }
 

@@ -52,9 +52,9 @@ func SetCommand(io cli.Stdio) *cobra.Command {
 	for _, s := range chat.New(chat.DefaultSettings()).DescribeSettings() {
 		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
 	}
-	cmd.Flags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
-	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(cmd.Flags(), &f.json)
 	return cmd
 }
 

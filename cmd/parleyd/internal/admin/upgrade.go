@@ -22,9 +22,10 @@ func UpgradeCommand(io cli.Stdio) *cobra.Command {
 		Long: "upgrade puts the newest feature level in force that the server in DIR knows. All servers must have been\n" +
 			"started with a version that knows it. It can be run on any server that runs, and again at any time.\n\n" +
 			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.\n\n" + upgradeErases,
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
 	return cmd
 }
 

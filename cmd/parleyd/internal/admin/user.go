@@ -48,7 +48,7 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 			"logout, reset, delete --erase and the role guest wait for level 7: see parleyd upgrade.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	user.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(user.PersistentFlags(), &f.data, cli.RunningServer)
 	add := func(use, short string, run func(context.Context, []string) error) *cobra.Command {
 		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if most := strings.Count(use, " "); len(args) > most || len(args) < most-strings.Count(use, "[") || f.data == "" {
@@ -67,13 +67,13 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 		user.AddCommand(cmd)
 		return cmd
 	}
-	add("list", "Show all accounts", f.list).Flags().BoolVar(&f.json, "json", false, "print one JSON object")
-	add("devices NAME", "Show the devices on which an account is logged in", f.devices).Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(add("list", "Show all accounts", f.list).Flags(), &f.json)
+	cli.JSONFlag(add("devices NAME", "Show the devices on which an account is logged in", f.devices).Flags(), &f.json)
 	logout := add("logout NAME [ID]", "Log an account out everywhere, or on one device; its password stays", f.logout)
-	logout.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(logout.Flags(), &f.json)
 	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
 	reset := add("reset NAME", "Print a link with which a person chooses a new password, once", f.reset)
-	reset.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an imported account that is unclaimed")
 	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
 	add("role NAME admin|member|guest", "Make an account an administrator, a member or a guest", f.role).Flags().StringVar(&f.record, "record", "", recordUsage)

@@ -29,12 +29,13 @@ type devFlags struct {
 
 // DevCommand returns parleyd dev.
 func DevCommand(io cli.Stdio) *cobra.Command {
-	var f devFlags
+	f := devFlags{data: "./parley-data"}
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run three servers on this machine, to try things out",
 		Long: "dev runs three ordinary server processes and prints their logs. The data is kept: ending and\n" +
 			"starting again finds everything. Kill one of them and watch; Ctrl+C stops all three in order.",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			missing := func(lines int) []byte {
 				return fmt.Appendf(nil, "%d lines are missing here: nobody read them\n", lines)
@@ -42,7 +43,7 @@ func DevCommand(io cli.Stdio) *cobra.Command {
 			return unhurried(io, missing, func(io cli.Stdio) error { return f.run(cmd, io) })
 		},
 	}
-	cmd.Flags().StringVar(&f.data, "data", "./parley-data", "keep the directories of the servers in `DIR`")
+	cli.DataFlag(cmd.Flags(), &f.data, "keep the directories of the servers in `DIR`")
 	cmd.Flags().StringVar(&f.peers, "peers", setup.DefaultPeers, "the servers, as `NAME=HOST:PORT` with commas")
 	f.policy.add(cmd)
 	return cmd

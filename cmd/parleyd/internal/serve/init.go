@@ -40,6 +40,7 @@ func InitCommand(io cli.Stdio) *cobra.Command {
 			"are made with it. Anybody with that token can pose as a founder that has not run yet.\n\n" +
 			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
 			"  parleyd init --name n2 --cluster -      (asks for the token, or reads standard input)",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd, io) },
 	}
 	f.Founder.AddFlags(cmd)

@@ -49,6 +49,7 @@ type serveFlags struct {
 // Command returns parleyd serve.
 func Command(io cli.Stdio) *cobra.Command {
 	cmd, _ := serveCommand(io)
+	cmd.Args = cli.NoArgs
 	return cmd
 }
 
@@ -76,7 +77,7 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	f.backups.AddFlags(cmd)
 	fl := cmd.Flags()
 	f.flags, f.memory.flags = fl, fl
-	fl.StringVar(&f.data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(fl, &f.data, cli.ThisServer)
 	fl.StringVar(&f.listen, "listen", "", "`host:port` to listen on; the word default means the advertised address. Without this flag, as last time")
 	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
 	fl.StringVar(&f.peer, "peer", "", "`host:port` of another server; needed only if the addresses of all others have changed")

@@ -142,7 +142,7 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return status.ShowDomain(cmd.Context(), io, data) },
 	}
-	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(cmd.PersistentFlags(), &data, cli.RunningServer)
 	set := &cobra.Command{
 		Use: "set NAME", Short: "Turn the domain on, or change it or its CA",
 		Long: "set gives the cluster a domain, without a restart. The servers order certificates from Let's Encrypt, or from the CA\n" +

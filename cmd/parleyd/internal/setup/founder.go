@@ -31,7 +31,7 @@ type Founder struct {
 func (f *Founder) AddFlags(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	fl.StringVar(&f.Name, "name", "", "the `NAME` of this server: n1, n2, and so on")
-	fl.StringVar(&f.Data, "data", "", "make the server's directory at `DIR` (default parley-data/NAME)")
+	cli.DataFlag(fl, &f.Data, "make the server's directory at `DIR` (default parley-data/NAME)")
 	fl.StringVar(&f.Listen, "listen", "", "`host:port` to listen on (default as --peers says)")
 	fl.StringVar(&f.peers, "peers", DefaultPeers, "all servers that found the cluster, as `NAME=HOST:PORT` with commas")
 	fl.StringVar(&f.Token, "cluster", "", "`token` that the first founder has printed; safer is -, which asks for it or reads standard input")

@@ -60,9 +60,9 @@ func ExportCommand(io cli.Stdio) *cobra.Command {
 			return e.run(cmd.Context(), io)
 		},
 	}
-	cmd.Flags().StringVar(&e.data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(cmd.Flags(), &e.data, cli.RunningServer)
 	cmd.Flags().BoolVar(&e.private, "private", false, "also private rooms, groups and direct conversations")
-	cmd.Flags().BoolVar(&e.asJSON, "json", false, "print the summary as one JSON object")
+	cli.JSONFlag(cmd.Flags(), &e.asJSON).Usage = "print the summary as one JSON object"
 	storage.ScratchFlag(cmd, &e.scratch, "beside FILE")
 	return cmd
 }

@@ -52,10 +52,10 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 			return f.run(cmd.Context(), args[0])
 		},
 	}
-	from.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(from.PersistentFlags(), &f.data, cli.RunningServer)
 	flags := slack.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "say what would happen, and change nothing")
-	flags.BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(flags, &f.json)
 	flags.StringVar(&f.match, "match", "", "`FILE` of people who have an account already; a line has their id, name or email in Slack, and the account's name")
 	flags.BoolVar(&f.download, "download-files", false, "fetch the files that the export only links to, from Slack's hosts")
 	flags.BoolVar(&f.noInvites, "no-invites", false, "make no personal invites, so that those of an earlier run stay good")

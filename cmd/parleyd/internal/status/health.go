@@ -17,6 +17,7 @@ func HealthCommand(io cli.Stdio) *cobra.Command {
 		Short: "Check one server, for a container's health check",
 		Long: "health exits with 0 if the server in DIR runs, reaches a majority and has all that was acknowledged, and else\n" +
 			"with 1. It takes 10 seconds at most. Unlike parleyd status it does not fail for trouble of other servers.",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if data == "" {
 				return cli.Fail(cli.ExitNo, errors.New("there is no server here"), "name its directory with --data DIR")
@@ -30,6 +31,6 @@ func HealthCommand(io cli.Stdio) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(cmd.Flags(), &data, cli.ThisServer)
 	return cmd
 }

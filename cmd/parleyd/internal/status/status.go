@@ -37,15 +37,16 @@ func Command(io cli.Stdio) *cobra.Command {
 			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.\n\n" +
 			"Versions, free disk, numbers of accounts, the state of erasure and the texts of warnings need a server's directory.\n" +
 			"Without --data it is looked for in $PARLEYD_DATA, ./parley-data and " + cli.ServiceData + ".",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.serversGiven = cmd.Flags().Changed("server")
 			return f.run(cmd.Context(), io)
 		},
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.data, "data", "", "ask the cluster of the server whose directory is `DIR`")
+	cli.DataFlag(fl, &f.data, "ask the cluster of the server whose directory is `DIR`")
 	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","), "ask the cluster of these servers, as `HOST:PORT` with commas")
-	fl.BoolVar(&f.json, "json", false, "print one JSON object")
+	cli.JSONFlag(fl, &f.json)
 	fl.BoolVar(&f.only, "only", false, "ask only the one server that --server or --data names")
 	fl.BoolVar(&f.watch, "watch", false, "show it again every second, until Ctrl+C")
 	return cmd

@@ -70,7 +70,7 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 			return c.run(cmd.Context(), io)
 		},
 	}
-	cmd.Flags().StringVar(&c.data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(cmd.Flags(), &c.data, cli.ThisServer)
 	cmd.Flags().BoolVar(&c.damaged, "damaged", false, "back up what is intact in a damaged server that is stopped, and list the rest in FILE.missing.txt")
 	cmd.Flags().BoolVar(&c.alone, "alone", false, "back up what this server has, without asking a majority; another server may have more")
 	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "make a scheduled backup")

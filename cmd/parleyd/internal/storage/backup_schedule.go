@@ -268,7 +268,7 @@ func newBackupSchedule(io cli.Stdio) *cobra.Command {
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(cmd.Flags(), &data, cli.ThisServer)
 	return cmd
 }
 

@@ -29,9 +29,10 @@ func CondemnCommand(io cli.Stdio) *cobra.Command {
 			"from the one that leads. What only it had is gone. condemn is refused unless another server runs whose data is not\n" +
 			"condemned, and that has applied all entries that this server's log no longer holds.\n" +
 			"It keeps its files, and later deletes those that the other servers' rows do not name: back it up first.",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return condemn(cmd.Context(), io, data) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(cmd.Flags(), &data, cli.ThisServer)
 	return cmd
 }
 

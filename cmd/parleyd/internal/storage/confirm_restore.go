@@ -26,7 +26,7 @@ func ConfirmRestoreCommand(io cli.Stdio) *cobra.Command {
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return confirmRestore(cmd.Context(), io, data, yes) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return cmd
 }

@@ -33,9 +33,9 @@ func FilesCommand(io cli.Stdio) *cobra.Command {
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return listFiles(cmd.Context(), io, data, all, asJSON) },
 	}
-	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cli.DataFlag(cmd.PersistentFlags(), &data, cli.AnyServer)
 	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list more than the first %d", filesShown))
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print all of them, as one JSON object")
+	cli.JSONFlag(cmd.Flags(), &asJSON).Usage = "print all of them, as one JSON object"
 	cmd.AddCommand(newFilesLost(io, &data), newFilesImport(io, &data), newFilesBucket(io, &data))
 	return cmd
 }

@@ -33,7 +33,7 @@ func LogCommand(io cli.Stdio) *cobra.Command {
 		RunE: func(*cobra.Command, []string) error { return inspectLog(io, data, from, limit) },
 	}
 	fl := inspect.Flags()
-	fl.StringVar(&data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(fl, &data, cli.ThisServer)
 	fl.Uint64Var(&from, "from", 0, "begin at the entry with this `INDEX`; without it, list the last entries")
 	fl.IntVar(&limit, "limit", 50, "list at most `N` entries; 0 lists all")
 	cmd.AddCommand(inspect)

@@ -54,7 +54,7 @@ func RecoverCommand(std cli.Stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), std) },
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&r.data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(fl, &r.data, cli.ThisServer)
 	fl.StringVar(&r.advertise, "advertise", "", "`host:port` at which servers and clients reach it (default as before)")
 	fl.StringVar(&r.listen, "listen", "", "`host:port` to listen on (default --advertise, or as before)")
 	fl.BoolVar(&r.force, "force", false, "go on although other servers answer")

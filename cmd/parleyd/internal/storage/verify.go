@@ -38,9 +38,10 @@ func VerifyCommand(io cli.Stdio) *cobra.Command {
 			"It also hashes each file that people have sent, and lists those that are damaged or missing. If the server runs,\n" +
 			"verify has it check only its files, and fetch the bad ones again.\n\n" +
 			"To compare the data of servers that run, use parleyd status.",
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return v.run(cmd.Context(), io) },
 	}
-	cmd.Flags().StringVar(&v.data, "data", "", "`DIR` is the server's directory")
+	cli.DataFlag(cmd.Flags(), &v.data, cli.ThisServer)
 	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log, and compare the result with the rows")
 	cmd.Flags().StringVar(&v.since, "since", "", "replay the log from the backup in `FILE`; implies --deep")
 	ScratchFlag(cmd, &v.scratch, "the system's temporary directory")
