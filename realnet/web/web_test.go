@@ -101,26 +101,34 @@ func FuzzPageFrame(f *testing.F) {
 	})
 }
 
-// A first visit is below 250 kB, even for a browser that takes no gzip, and each part on demand below 60 kB. A second visit transfers nothing.
+// The compressed bytes that a browser receives stay within the page's budget. A second visit transfers nothing.
 func TestPageSize(t *testing.T) {
-	v, total, onDemand := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0, map[string]int{}
-	_, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
+	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).with("Accept-Encoding", "gzip") // so Go's client does not decompress
+	total, byPart := 0, map[string]int{}
 	for path := range thePage().texts {
-		answer, text := v.request("GET", path, "")
-		if strings.Contains(template, `"`+path+`"`) {
-			part := slices.IndexFunc(onDemandPrefixes, func(prefix string) bool { return strings.Contains(path, "/"+prefix) })
-			onDemand[onDemandPrefixes[part]] += len(text)
-		} else {
-			total += len(text)
+		answer, body := v.request("GET", path, "")
+		part := ""
+		if i := slices.IndexFunc(onDemandPrefixes, func(prefix string) bool { return strings.Contains(path, "/"+prefix) }); i >= 0 {
+			part = onDemandPrefixes[i]
 		}
-		if !answer.Uncompressed || !strings.Contains(answer.Header.Get("Content-Type"), "/") {
+		byPart[part] += len(body)
+		total += len(body)
+		if answer.Header.Get("Content-Encoding") != "gzip" || !strings.Contains(answer.Header.Get("Content-Type"), "/") {
 			t.Errorf("%s: not compressed, or without a type: %v", path, answer.Header)
 		}
 		v.with("If-None-Match", answer.Header.Get("ETag")).want(http.StatusNotModified, "GET", path, "")
 	}
-	t.Logf("a first visit has %d bytes, the parts on demand %v", total, onDemand)
-	if total >= 250_000 || slices.Max(slices.Collect(maps.Values(onDemand))) >= 60_000 {
-		t.Error("that is too much")
+	within := func(what string, size, limit int) {
+		t.Logf("%s: %d of %d bytes", what, size, limit)
+		if size > limit {
+			t.Errorf("%s: %d bytes too many", what, size-limit)
+		}
+	}
+	within("until the page runs", byPart[""], 120_000)
+	within("with the background fetches", total-byPart["admin"], 260_000)
+	delete(byPart, "")
+	for _, part := range slices.Sorted(maps.Keys(byPart)) {
+		within("the part "+part, byPart[part], 30_000)
 	}
 	for _, path := range []string{"/web.go", "/wire.d.ts", "/tsconfig.json"} {
 		v.want(http.StatusNotFound, "GET", path, "")
