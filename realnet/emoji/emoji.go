@@ -73,7 +73,7 @@ func Typed(text string) string {
 	return cmp.Or(named(name, tone), text)
 }
 
-// named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/emoji.js does the same.
+// named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/chat/emoji.js does the same.
 func named(name string, tone int) string {
 	t := theTable()
 	emoji := t.byName[name]

@@ -15,12 +15,6 @@ import (
 	"parley/realnet/realnettest"
 )
 
-func pageSource(t *testing.T, name string) string {
-	text, err := embedded.ReadFile("page/" + name)
-	check(t, err)
-	return string(text)
-}
-
 // The page has words for each setting and for each choice of one, and for nothing else.
 func TestPageExplainsEverySetting(t *testing.T) {
 	var want, got []string
@@ -32,32 +26,12 @@ func TestPageExplainsEverySetting(t *testing.T) {
 			}
 		}
 	}
-	for _, key := range regexp.MustCompile(`'([a-z=-]+)': \[?'`).FindAllStringSubmatch(pageSource(t, "admin_settings.js"), -1) {
+	for _, key := range regexp.MustCompile(`'([a-z=-]+)': \[?'`).FindAllStringSubmatch(pageSources()["parts/admin/settings.js"], -1) {
 		got = append(got, key[1])
 	}
 	for _, name := range slices.Concat(want, got) {
 		if slices.Contains(want, name) != slices.Contains(got, name) {
-			t.Errorf("%s is only in the settings, or only in WORDS or CHOICES of page/admin_settings.js", name)
-		}
-	}
-}
-
-// No other file imports one of a part on demand, which the browser would then load with it.
-func TestPartsLoadOnDemand(t *testing.T) {
-	entries, err := embedded.ReadDir("page")
-	check(t, err)
-	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
-	for _, prefix := range onDemandPrefixes {
-		imports := regexp.MustCompile(`(?m)^(import|export) [^(\n]*'\.?/` + prefix + `.*`)
-		for _, e := range entries {
-			line := imports.FindString(pageSource(t, e.Name()))
-			if line != "" && !strings.HasPrefix(e.Name(), prefix) || line == "" && e.Name() == "admin.js" && prefix == "admin" { // so the pattern does find imports
-				t.Errorf("%s imports of the part %s: %q", e.Name(), prefix, line)
-			}
-		}
-		contains(t, template, "/"+prefix+".js", "/"+prefix+".css")
-		if link := regexp.MustCompile(`/v/\w+/` + prefix).FindString(first); link != "" {
-			t.Errorf("index.html has %s outside the template", link)
+			t.Errorf("%s is only in the settings, or only in WORDS or CHOICES of page/parts/admin/settings.js", name)
 		}
 	}
 }

@@ -2,9 +2,9 @@ package web
 
 // The page's files, and how a page gets all of them from one version.
 //
-// A version is the hash of all files. index.html names scripts and styles as /v/VERSION/NAME, each with its own hash, and a server of
-// another version does not have these. page/start.js then tries again. page/update.js decides when a browser changes its version.
-// The files of onDemandPrefixes stand in a template, so a browser fetches them only when page/on_demand.js asks for them.
+// A version is the hash of all files. index.html names scripts and styles as /v/VERSION/PATH, each with its own hash, and a server of
+// another version does not have these. page/start.js then tries again. page/chat/update.js decides when a browser changes its version.
+// The files below page/parts stand in a template, so a browser fetches them only when page/chat/on_demand.js asks for them.
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
 	"path"
@@ -47,11 +48,11 @@ var relations = map[string]string{".css": "stylesheet", ".js": "modulepreload"}
 // versionsPath is where the files are that never change.
 const versionsPath = "/v/"
 
-// emojiPath is where page/emoji.js fetches its table. Pages of all versions do, so its form may only gain fields.
+// emojiPath is where page/chat/emoji.js fetches its table. Pages of all versions do, so its form may only gain fields.
 const emojiPath = "/emoji.json"
 
-// onDemandPrefixes begin the names of the files that the page starts without.
-var onDemandPrefixes = []string{"admin", "directory", "erasure", "files", "find", "lists", "notifications", "picker", "thread", "upload"}
+// partsFolder has a folder for each part that the page starts without.
+const partsFolder = "parts/"
 
 // pageVersion is the page as a server sends it.
 type pageVersion struct {
@@ -61,21 +62,31 @@ type pageVersion struct {
 
 var indentation = regexp.MustCompile(`\n +`)
 
-var thePage = sync.OnceValue(func() pageVersion {
+// pageSources returns the embedded files by their path below page, such as lib/dom.js.
+func pageSources() map[string]string {
 	sources := map[string]string{}
-	entries, _ := embedded.ReadDir("page") // nothing here can fail: all is in memory
-	for _, e := range entries {
-		text, _ := embedded.ReadFile("page/" + e.Name())
-		sources[e.Name()] = strings.ReplaceAll(string(text), "\r\n", "\n") // as a browser does before it hashes an inline script
-		if relations[path.Ext(e.Name())] != "" {
-			sources[e.Name()] = withoutComments(sources[e.Name()])
+	_ = fs.WalkDir(embedded, "page", func(name string, e fs.DirEntry, _ error) error { // nothing here can fail: all is in memory
+		if !e.IsDir() {
+			text, _ := embedded.ReadFile(name)
+			sources[strings.TrimPrefix(name, "page/")] = strings.ReplaceAll(string(text), "\r\n", "\n") // as a browser does before it hashes an inline script
+		}
+		return nil
+	})
+	return sources
+}
+
+var thePage = sync.OnceValue(func() pageVersion {
+	sources := pageSources()
+	for name, text := range sources {
+		if relations[path.Ext(name)] != "" {
+			sources[name] = withoutComments(text)
 		}
 	}
 	sources["index.html"] = indentation.ReplaceAllString(sources["index.html"], "\n")
 	return linkPage(sources)
 })
 
-// linkPage gives each file its path, and writes these into index.html. sources are by file name.
+// linkPage gives each file its path, and writes these into index.html. sources are by their path below page.
 func linkPage(sources map[string]string) pageVersion {
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
@@ -96,14 +107,14 @@ func linkPage(sources map[string]string) pageVersion {
 		switch {
 		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
-		case slices.ContainsFunc(onDemandPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }):
+		case strings.HasPrefix(name, partsFolder):
 			onDemand += tag
 		case path.Ext(name) == ".js":
 			imports[plain] = versioned
 			preloads += tag
 		}
 	}
-	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /NAME and ./NAME are the same module
+	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /PATH and a relative import are the same module
 	texts["/index.html"] = strings.NewReplacer(
 		"{{version}}", version,
 		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",

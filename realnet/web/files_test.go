@@ -28,12 +28,22 @@ func TestPageNamesItsFiles(t *testing.T) {
 		"worker-src 'self'", "trusted-types service-worker")
 
 	// Pages of other versions get none of these files, and no cache remembers that.
-	for _, at := range []string{"/v/0123456789abcdef/dom.js", "/row.js", "/page.css"} {
+	for _, at := range []string{"/v/0123456789abcdef/lib/dom.js", "/chat/row.js", "/page.css"} {
 		if answer, _ := v.request("GET", at, ""); answer.StatusCode != http.StatusNotFound || answer.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: %s, %v", at, answer.Status, answer.Header)
 		}
 	}
 	contains(t, v.want(http.StatusOK, "GET", "/main.js", ""), "being upgraded")
+}
+
+// index.html names the files of parts only in its template, so a browser starts without them.
+func TestPartsLoadOnDemand(t *testing.T) {
+	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
+	for at := range thePage().texts {
+		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart || isPart && strings.Contains(first, at) {
+			t.Errorf("index.html has %s on the wrong side of the template", at)
+		}
+	}
 }
 
 // The table of emoji is no part of the page's first visit, and a browser fetches it once.
@@ -59,8 +69,8 @@ func TestEmojiTableIsServed(t *testing.T) {
 
 // A change to any file gives all files new paths.
 func TestAnyChangeIsANewVersion(t *testing.T) {
-	for _, changed := range []string{"index.html", "start.js", "dom.js", "page.css"} {
-		sources := map[string]string{"index.html": "", "start.js": "", "dom.js": "", "page.css": ""}
+	for _, changed := range []string{"index.html", "start.js", "lib/dom.js", "page.css"} {
+		sources := map[string]string{"index.html": "", "start.js": "", "lib/dom.js": "", "page.css": ""}
 		before := linkPage(sources).texts
 		sources[changed] = " "
 		for at := range linkPage(sources).texts {

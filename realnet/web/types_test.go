@@ -135,8 +135,8 @@ func TestPageTypesDescribeTheFrames(t *testing.T) {
 
 // The page knows the events of the server that it comes from. Otherwise it would show them as messages that say to upgrade.
 func TestPageKnowsTheNewestLevel(t *testing.T) {
-	script, err := os.ReadFile("page/connection.js")
+	script, err := os.ReadFile("page/net/connection.js")
 	if want := fmt.Sprintf("const LEVEL = %d;", chat.NewestLevel); err != nil || !strings.Contains(string(script), want) {
-		t.Errorf("page/connection.js does not say %q (error: %v)", want, err)
+		t.Errorf("page/net/connection.js does not say %q (error: %v)", want, err)
 	}
 }

@@ -1,7 +1,7 @@
 // Package web serves Parley to browsers: the files in page/, sign-in over HTTP, and one WebSocket for each open page. That carries
 // the frames of realnet/wire as JSON, to a session of the server in this process. docs/using/web.md is the manual.
 //
-// The package decides nothing about commands. It adds the device's secret from a cookie; page/outbox.js numbers and repeats them.
+// The package decides nothing about commands. It adds the device's secret from a cookie; page/net/outbox.js numbers and repeats them.
 package web
 
 import (

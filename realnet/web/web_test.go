@@ -107,10 +107,8 @@ func TestPageSize(t *testing.T) {
 	total, byPart := 0, map[string]int{}
 	for path := range thePage().texts {
 		answer, body := v.request("GET", path, "")
-		part := ""
-		if i := slices.IndexFunc(onDemandPrefixes, func(prefix string) bool { return strings.Contains(path, "/"+prefix) }); i >= 0 {
-			part = onDemandPrefixes[i]
-		}
+		_, inParts, _ := strings.Cut(path, partsFolder)
+		part, _, _ := strings.Cut(inParts, "/")
 		byPart[part] += len(body)
 		total += len(body)
 		if answer.Header.Get("Content-Encoding") != "gzip" || !strings.Contains(answer.Header.Get("Content-Type"), "/") {

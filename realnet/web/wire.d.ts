@@ -5,7 +5,7 @@ type OneOf<T> = { [K in keyof T]: Pick<T, K> & { [Other in Exclude<keyof T, K>]?
 
 type Base64 = string;
 
-// Sent is what the page gives to send in page/connection.js, which writes protobuf's JSON form.
+// Sent is what the page gives to send in page/net/connection.js, which writes protobuf's JSON form.
 declare namespace Sent {
   type ClientFrame = {
     hello?: ClientHello;

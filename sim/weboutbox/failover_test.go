@@ -17,7 +17,7 @@ import (
 )
 
 func failoverSource() string {
-	return strings.ReplaceAll(string(must(os.ReadFile("../../realnet/web/page/failover.js"))), "\nexport ", "\n")
+	return strings.ReplaceAll(string(must(os.ReadFile("../../realnet/web/page/net/failover.js"))), "\nexport ", "\n")
 }
 
 // outage is what happens to the page's server, or to its line.

@@ -17,7 +17,7 @@ import (
 
 var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000), "how many worlds; each 64 have all combinations of faults")
 
-func source() string { return string(must(os.ReadFile("../../realnet/web/page/outbox.js"))) }
+func source() string { return string(must(os.ReadFile("../../realnet/web/page/net/outbox.js"))) }
 
 func compile(text string) *goja.Program { return goja.MustCompile("outbox.js", text, true) }
 

@@ -7,14 +7,14 @@ import safari from './safari.js';
 export default [
   { ...js.configs.recommended, ignores: ['**/*.css'] },
   { ignores: ['**/*.css'], languageOptions: { globals: globals.browser } },
-  { files: ['realnet/web/page/*.js'], plugins: { safari }, languageOptions: { ecmaVersion: 2023 }, rules: { 'safari/scripts': 'error' } },
+  { files: ['realnet/web/page/**/*.js'], plugins: { safari }, languageOptions: { ecmaVersion: 2023 }, rules: { 'safari/scripts': 'error' } },
   { // The server removes comments line by line: realnet/web/files_comments.go.
-    files: ['realnet/web/page/*.js'],
+    files: ['realnet/web/page/**/*.js'],
     rules: { 'no-multi-str': 'error', 'no-restricted-syntax': ['error', { selector: 'TemplateElement[value.raw=/\\n/]', message: 'A string must not span lines.' }] },
   },
-  { files: ['realnet/web/page/*.css'], plugins: { css, safari }, language: 'css/css', rules: { 'safari/styles': 'error' } },
+  { files: ['realnet/web/page/**/*.css'], plugins: { css, safari }, language: 'css/css', rules: { 'safari/styles': 'error' } },
   { files: ['realnet/web/page/start.js'], languageOptions: { sourceType: 'script', ecmaVersion: 2017 }, rules: { 'no-unused-vars': ['error', { caughtErrorsIgnorePattern: '^_' }] } },
-  { files: ['realnet/web/page/update.js'], languageOptions: { globals: { Start: 'readonly' } } },
-  { files: ['realnet/web/page/outbox.js'], languageOptions: { sourceType: 'script' } },
-  { files: ['realnet/web/page/{connection,sender,upload_queue}.js'], languageOptions: { globals: { Outbox: 'readonly' } } },
+  { files: ['realnet/web/page/chat/update.js'], languageOptions: { globals: { Start: 'readonly' } } },
+  { files: ['realnet/web/page/net/outbox.js'], languageOptions: { sourceType: 'script' } },
+  { files: ['realnet/web/page/net/{connection,sender}.js', 'realnet/web/page/parts/upload/queue.js'], languageOptions: { globals: { Outbox: 'readonly' } } },
 ];

@@ -30,7 +30,7 @@ type direction struct {
 
 var directions = []direction{
 	{
-		namespace: "Sent", frame: "ClientFrame", comment: "Sent is what the page gives to send in page/connection.js, which writes protobuf's JSON form.",
+		namespace: "Sent", frame: "ClientFrame", comment: "Sent is what the page gives to send in page/net/connection.js, which writes protobuf's JSON form.",
 		texts: map[protoreflect.Name]bool{"body": true, "topic": true},
 		int64: "number | `${bigint}`", bytes: "Base64",
 	},

@@ -1,7 +1,7 @@
 // Package pasted finds an invite, an invite's link or a server's token in what mail and chat programs make of it: wrapped, quoted,
 // in brackets, or inside a sentence. It knows only their shapes. The packages that print them check and decode them.
 //
-// realnet/web/page/invite.js does the same for the page.
+// realnet/web/page/chat/invite.js does the same for the page.
 package pasted
 
 import (

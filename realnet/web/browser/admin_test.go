@@ -5,7 +5,6 @@ package browser
 import (
 	"fmt"
 	"net/http"
-	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -308,8 +307,8 @@ func TestAdministrationFiles(t *testing.T) {
 	f := startFileProxy(t, c)
 	var asked, failing atomic.Bool
 	f.answer(func(w http.ResponseWriter, r *http.Request) {
-		if name := path.Base(r.URL.Path); strings.HasPrefix(name, "admin") {
-			if asked.Store(true); failing.Load() && name == "admin_rooms.js" {
+		if strings.Contains(r.URL.Path, "/parts/admin/") {
+			if asked.Store(true); failing.Load() && strings.HasSuffix(r.URL.Path, "/parts/admin/rooms.js") {
 				badGateway(w, r)
 				return
 			}
@@ -327,13 +326,13 @@ func TestAdministrationFiles(t *testing.T) {
 	failing.Store(true)
 	ada := c.signUpAdmin(f.url)
 	ada.click("Administration")
-	ada.sees(".error", "could not load admin_rooms.js")
+	ada.sees(".error", "could not load rooms.js")
 	failing.Store(false)
 	ada.click("Try again")
 	ada.lists("ada", "bob")
 
 	ada.hasKept()
-	ada.until(wakeUp + ", (await (await caches.open('page')).keys()).some((r) => r.url.endsWith('admin_settings.js'))")
+	ada.until(wakeUp + ", (await (await caches.open('page')).keys()).some((r) => r.url.endsWith('/parts/admin/settings.js'))")
 	ada.onlyInChromium()
 	devtools(ada, network.ClearBrowserCache, "{}")
 	f.answer(badGateway)

@@ -132,7 +132,7 @@ const holdFileViews = `{
 	const released = new Promise((resolve) => { window.release = resolve; });
 	const append = Node.prototype.appendChild;
 	Node.prototype.appendChild = function (node) {
-		return node.href?.endsWith('/files.css') ? (released.then(() => append.call(this, node)), node) : append.call(this, node);
+		return node.href?.endsWith('/parts/files/files.css') ? (released.then(() => append.call(this, node)), node) : append.call(this, node);
 	};
 }`
 

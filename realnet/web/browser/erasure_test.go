@@ -131,7 +131,7 @@ func TestTakenBackLeavesNoCopy(t *testing.T) {
 	ada.sees(".listed", "a pinned slip")
 	ada.is("Object.defineProperty(document, 'hidden', {value: true})") // a visible page would read the room again
 	takeBack(pinned)
-	ada.is("!(await import('/state.js')).emit('listed')") // as after each connect
+	ada.is("!(await import('/lib/state.js')).emit('listed')") // as after each connect
 	ada.sees(".hint", "Nothing is pinned")
 }
 
@@ -256,7 +256,7 @@ func TestRetention(t *testing.T) {
 	_, thread := bob.roomAndThread()
 	thread.holds("an old root")
 	thread.draft("not sent")
-	general := value[chat.ConversationID](bob, "(await import('/state.js')).state.open.id")
+	general := value[chat.ConversationID](bob, "(await import('/lib/state.js')).state.open.id")
 	c.give(chat.SetRetention{Room: general, Seconds: 1})
 	bob.sees("#thread .beginning", "The beginning of this thread was erased")
 	bob.sees("#talk .beginning", "Older messages were erased")

@@ -257,7 +257,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	t.Log("unarchive: Zoë makes Bob an owner and archives the room; Bob opens it again, and Cy writes there")
 
 	zoe.selects("Open again")
-	zoe.until("(await import('/state.js')).state.open.read === Number(document.activeElement.dataset.seq)") // or Bob's notice is unread too
+	zoe.until("(await import('/lib/state.js')).state.open.read === Number(document.activeElement.dataset.seq)") // or Bob's notice is unread too
 	zoe.presses("Mark unread")
 	zoe.sees("[aria-current] .badge", "1")
 	zoe.reach("#talk textarea", "")

@@ -85,7 +85,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.submit("words", "before:lunch")
 	ada.sees(".error", "before: needs a date")
 	ada.lookIfAsked("wrong-filter")
-	ada.until("Object.assign((await import('/state.js')).state.hello, { level: 6, levelInForce: 0 }).level") // a server of 0.2 would ignore the filter
+	ada.until("Object.assign((await import('/lib/state.js')).state.hello, { level: 6, levelInForce: 0 }).level") // a server of 0.2 would ignore the filter
 	ada.submit("words", "plan from:me")
 	ada.sees(".error", "older version")
 	ada.click("Close")
@@ -107,7 +107,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.openSwitcher()
 	ada.keys(kb.Escape)
 	ada.seesNo(".switcher")
-	ada.until("(await (await import('/sender.js')).run({markRead: {in: {name: '#dev-ops'}, seq: 0}})).class") // behind all that the keys have sent
+	ada.until("(await (await import('/net/sender.js')).run({markRead: {in: {name: '#dev-ops'}, seq: 0}})).class") // behind all that the keys have sent
 	ada.is("texts('[aria-current] .badge').join() === '1'")
 
 	ada.hasKept()
@@ -151,7 +151,7 @@ func TestComposerOffersNames(t *testing.T) {
 	ada.offers("*bob")
 	ada.keys("\r") // the name is whole
 	ada.composes("", "")
-	ada.until("(await (await import('/connection.js')).ask({history: {with: '#ops', latest: true, limit: 1}})).thread.messages[0].body === 'hi @bea #ops :tada: @bob'")
+	ada.until("(await (await import('/net/connection.js')).ask({history: {with: '#ops', latest: true, limit: 1}})).thread.messages[0].body === 'hi @bea #ops :tada: @bob'")
 	for _, text := range []string{"me@b", "at 10:1", "`@b", "```\n#o", "https://a.example/@b"} {
 		ada.draft("@b")
 		ada.offers("*bob,bea")

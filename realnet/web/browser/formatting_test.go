@@ -14,8 +14,8 @@ import (
 // asSeen renders a text, and writes the elements as the table of examples does. It gives a label's whole address, of which the page
 // shows the host.
 const asSeen = `await (async () => {
-	const body = (await import('/text.js')).renderText($[0]), runs = [];
-	await (await import('/emoji.js')).loadEmoji();
+	const body = (await import('/chat/text.js')).renderText($[0]), runs = [];
+	await (await import('/chat/emoji.js')).loadEmoji();
 	const add = (letters, text) => (runs.at(-1)?.[0] === letters ? runs.at(-1)[1] += text : runs.push([letters, text]));
 	const inline = (node, letters) => {
 		const ordered = (more) => [...'biscan'].filter((c) => (letters + more).includes(c)).join('');
@@ -52,11 +52,11 @@ func TestPageShowsExamples(t *testing.T) {
 	ada.sees(".body", "@ada 🎉 👍")
 	ada.until(fetched + " > 0")
 	ada.is(fetched + " === 1 && !all('.mentioned').length")
-	ada.until("(await import('/people.js')).personOf('bob')")
+	ada.until("(await import('/chat/people.js')).personOf('bob')")
 	ada.is("all('.body')[0].innerText === '@ada 🎉 👍 @bob'") // as it is copied
 	ada.click("@bob")
 	ada.sees(".profile", "bob")
-	ada.is("await import('/text.js').then(({renderText}) => [2000, 2001].map((n) => renderText('@a '.repeat(n)).querySelectorAll('a').length).join() === '2000,0')")
+	ada.is("await import('/chat/text.js').then(({renderText}) => [2000, 2001].map((n) => renderText('@a '.repeat(n)).querySelectorAll('a').length).join() === '2000,0')")
 	for _, e := range texttest.All {
 		if got := value[string](ada, asSeen, e.Typed); got != e.Want() {
 			t.Errorf("%q\n got %q\nwant %q", e.Typed, got, e.Want())
@@ -70,7 +70,7 @@ func BenchmarkHardTexts(b *testing.B) {
 	ada.sees("h1", "Create")
 	for name, small := range texttest.Hard(16 << 10) {
 		for _, text := range []string{small, texttest.Hard(64 << 10)[name]} {
-			ms := value[float64](ada, `await import('/text.js').then(({renderText}) => Math.min(...[1, 2, 3].map(() => {
+			ms := value[float64](ada, `await import('/chat/text.js').then(({renderText}) => Math.min(...[1, 2, 3].map(() => {
 				const begin = performance.now();
 				renderText($[0]);
 				return performance.now() - begin;

@@ -99,7 +99,7 @@ func TestImportAppears(t *testing.T) {
 	ada.outboxIsEmpty()
 	ada.reloadAndWait()
 	ada.sees(".reactions [aria-pressed=true]", ":partyparrot: 3")
-	ada.until("!(await import('/activity.js')).recentEmoji().includes(':partyparrot:')")
+	ada.until("!(await import('/chat/activity.js')).recentEmoji().includes(':partyparrot:')")
 	ada.click("1 reply")
 	ada.sees("#thread .body", "A reply to a deleted message")
 }

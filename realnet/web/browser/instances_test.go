@@ -13,7 +13,7 @@ import (
 
 // addSecond puts a second timeline and composer beside the page's own. window.showSecond opens a room in them.
 const addSecond = `await (async () => {
-	const [{ Timeline }, { Composer }, { joined }] = await Promise.all(['/timeline.js', '/composer.js', '/conversations.js'].map((path) => import(path)));
+	const [{ Timeline }, { Composer }, { joined }] = await Promise.all(['/chat/timeline.js', '/chat/composer.js', '/chat/conversations.js'].map((path) => import(path)));
 	const timeline = new Timeline(), composer = new Composer(timeline), panel = document.createElement('aside');
 	panel.style.flex = 1;
 	panel.append(timeline.element, composer.element);
@@ -68,7 +68,7 @@ func TestTwoTimelines(t *testing.T) {
 	ada, bob, side := first.tab, c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#side"}
 	last := bob.fill("#general", 40)
 	// All is read first. Otherwise the line "New messages" would move later, and the rows below it too.
-	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/conversations.js')).joined()[0].read === $[0]", last.Seq)
+	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/chat/conversations.js')).joined()[0].read === $[0]", last.Seq)
 	value[bool](ada, "showSecond('#general')")
 	second.endsWith("message 40")
 	ada.until("((ids) => new Set(ids).size === ids.length)(all('[id]').map((e) => e.id))")

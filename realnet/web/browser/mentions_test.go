@@ -71,7 +71,7 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	bob.reply("#general", other, "@channel hidden")
 	bob.say("#general", "after")
 	ada.sees("#hidden-mentions", "Bob Okafor mentioned you in a thread")
-	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/state.js')).state.open.read === $[0]", before.Seq)
+	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/lib/state.js')).state.open.read === $[0]", before.Seq)
 	ada.click("Mentions")
 	ada.until("texts('.listed a:has(.badge) .excerpt').join() === '@channel hidden'")
 	ada.click("Close")
@@ -124,7 +124,7 @@ func TestNamesAndBroadcasts(t *testing.T) {
 	}
 	bob.say("#general", "welcome") // a message brings the new count
 	ada.openConversation("#general")
-	ada.until("(await import('/state.js')).state.open.members === 21")
+	ada.until("(await import('/lib/state.js')).state.open.members === 21")
 	ada.say("@channel lunch")
 	ada.sees("p", "all 20 other members of #general")
 	ada.click("Cancel")

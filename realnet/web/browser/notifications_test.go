@@ -53,7 +53,7 @@ const fakePush = `{
 
 const (
 	// askCluster is what the cluster has for the account and the device.
-	askCluster = "(await (await import('/connection.js')).askNow({ showNotify: {} })).notify"
+	askCluster = "(await (await import('/net/connection.js')).askNow({ showNotify: {} })).notify"
 	hasLevels  = askCluster + ".levels.length === $[0]"
 	// isSubscribed says that the cluster, the browser and the page agree on the subscription with the given number.
 	isSubscribed = `((endpoint) => endpoint.endsWith('/' + $[0]) && [localStorage.subscription, localStorage['web push']]
@@ -94,7 +94,7 @@ func TestSubscribing(t *testing.T) {
 	c.give(chat.Set{Name: "push-delay", Value: "1s"})
 	bob := c.person(chat.Signup{Name: "bob"})
 	ada := open(t, "about:blank").withFakePush(c.url, service).signUp("ada")
-	ada.until("await (await import('/on_demand.js')).notifying()")
+	ada.until("await (await import('/chat/on_demand.js')).notifying()")
 	ada.seesNo(".offer")
 	ada.say("hello")
 	ada.sees(".offer", "Get notified")
@@ -121,7 +121,7 @@ func TestSubscribing(t *testing.T) {
 
 	second := ada.another("about:blank").withFakePush(c.url, service)
 	second.sees("#title", "#general")
-	second.until("await (await import('/on_demand.js')).notifying()")
+	second.until("await (await import('/chat/on_demand.js')).notifying()")
 	service.status.Store(http.StatusGone)
 	ada.click("Send a test")
 	ada.sees(".error", "send the test again")
@@ -131,7 +131,7 @@ func TestSubscribing(t *testing.T) {
 	second.until("localStorage.subscription = JSON.stringify({ ...JSON.parse(localStorage.subscription), key: [4] })")
 	second.reloadAnew()
 	ada.until(isSubscribed, 4)
-	ada.until("await (await import('/sender.js')).run({ unsubscribe: {} })") // as the cluster does when a message finds it gone
+	ada.until("await (await import('/net/sender.js')).run({ unsubscribe: {} })") // as the cluster does when a message finds it gone
 	ada.until(isSubscribed, 5)
 
 	c.give(chat.Set{Name: "push", Value: "off"})
@@ -171,7 +171,7 @@ func TestSettingsOfNotifications(t *testing.T) {
 	ada.lookIfAsked("details-alerts")
 	ada.click("Close")
 	ada.until(hasLevels, 1)
-	ada.until("await import('/state.js').then(({ store }) => $.map((id) => store('alerts ' + id, 'mute')))", general, ops)
+	ada.until("await import('/lib/state.js').then(({ store }) => $.map((id) => store('alerts ' + id, 'mute')))", general, ops)
 	ada.until("localStorage.subscription = JSON.stringify({ endpoint: 'left by another account', key: [] })")
 	ada.reloadAnew()
 	ada.until("!localStorage.subscription")
@@ -240,7 +240,7 @@ func TestReadingAThreadStopsItsPush(t *testing.T) {
 	check(t, ada.window.resize(360, 760))
 	waiting := func(n int) {
 		t.Helper()
-		ada.until("(await (await import('/connection.js')).request('GET', '/api/cluster')).web_push.waiting === $[0]", n)
+		ada.until("(await (await import('/net/connection.js')).request('GET', '/api/cluster')).web_push.waiting === $[0]", n)
 	}
 	for _, mention := range []string{"@channel", "@ada"} {
 		root := bob.say("#general", "a question")
@@ -251,7 +251,7 @@ func TestReadingAThreadStopsItsPush(t *testing.T) {
 		waiting(0)
 	}
 	service.status.Store(http.StatusInternalServerError)
-	ada.until("(await (await import('/connection.js')).call({ tryNotify: {} })).code === 'E_PUSH_FAILED'")
+	ada.until("(await (await import('/net/connection.js')).call({ tryNotify: {} })).code === 'E_PUSH_FAILED'")
 	ada.until("dispatchEvent(new Event('focus')), !document.getElementById('cluster').hidden && (location.hash = '#/admin/cluster')")
 	ada.sees(".entries li", "answered 500")
 	ada.until("all('.entries li').find((e) => e.textContent.includes('answered 500')).scrollIntoView(), true")
@@ -279,7 +279,7 @@ func TestReleasedPageServerLacksNotifications(t *testing.T) {
 	ada.sees("#people small", "muted")
 	ada.reloadAnew()
 	ada.sees("#people small", "muted")
-	ada.until("await (await import('/on_demand.js')).notifying(), await navigator.serviceWorker.ready")
+	ada.until("await (await import('/chat/on_demand.js')).notifying(), await navigator.serviceWorker.ready")
 	bob.say("#general", "for all")
 	ada.until("shown.join() === 'bob in #general: for all' && !localStorage.subscription")
 }

@@ -88,7 +88,7 @@ func TestSleepAndWake(t *testing.T) {
 // allAnswered waits until the outbox holds no text. The feed may show a message before that.
 func (p *tab) allAnswered() {
 	p.t.Helper()
-	p.until("(await (await import('/sender.js')).unsentTexts()).length === 0")
+	p.until("(await (await importFile('net/sender.js')).unsentTexts()).length === 0")
 }
 
 // A browser that has lost its storage, but not its cookie, finds its next number.

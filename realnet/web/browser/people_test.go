@@ -81,7 +81,7 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 	c.named("kim", "Kim")
 	eve := c.named("eve", "Eve Adams")
 	ada := open(t, c.url).signUp("ada")
-	const withAccount = "((m) => m.everybody().map((p) => p.name).filter((n) => m.labelOf(n).endsWith(`(@${n})`)).join())(await import('/people.js'))"
+	const withAccount = "((m) => m.everybody().map((p) => p.name).filter((n) => m.labelOf(n).endsWith(`(@${n})`)).join())(await import('/chat/people.js'))"
 	for displayName, want := range map[string]string{
 		"Eve": "", "Grace Harper": "", "Ольга Павлова": "",
 		"grace  HÓPPER": "eve,plain0", "Ｇｒａｃｅ 𝐇opper": "eve,plain0", "Grace Hoрреr": "eve,plain0", "Grace\u200d Hopper.": "eve,plain0", "ольга петрова": "eve,plain1",
@@ -89,7 +89,7 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 		"Grace Hopper" + strings.Repeat("\u2003", 40) + "x": "eve",
 	} {
 		eve.do(chat.SetProfile{Parts: chat.ProfileName, DisplayName: displayName})
-		value[any](ada, "(await import('/people.js')).readDirectory()")
+		value[any](ada, "(await import('/chat/people.js')).readDirectory()")
 		if got := value[string](ada, withAccount+".split(',').sort().join()"); got != want {
 			t.Errorf("with %q the accounts %q are shown, want %q", displayName, got, want)
 		}
@@ -97,7 +97,7 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 
 	// Half a minute later the page asks about the people whom it shows, and about no others.
 	eve.do(chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Eve"})
-	value[any](ada, "(await import('/people.js')).readDirectory()")
+	value[any](ada, "(await import('/chat/people.js')).readDirectory()")
 	eve.say("ada", "hello")
 	ada.sees("#people .person", "Eve")
 	eve.do(chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Eve Again"})
@@ -110,12 +110,12 @@ func TestAlikeNamesShowTheAccount(t *testing.T) {
 	ada.is("asked.split(',').sort().join() === 'ada,eve'")
 
 	// A list of people does not read a long directory again. It still finds a new account.
-	value[any](ada, `(await import('/people.js')).readDirectory(async () => ({ people: { list: Array.from({ length: 1000 }, (_, i) => ({ name: 'p' + i })) } }))`)
+	value[any](ada, `(await import('/chat/people.js')).readDirectory(async () => ({ people: { list: Array.from({ length: 1000 }, (_, i) => ({ name: 'p' + i })) } }))`)
 	c.person(chat.Signup{Name: "newcomer"})
 	ada.click("Directory")
 	ada.write("[name=name]", "newc")
 	ada.listsPeople("newcomer")
-	ada.is("(await import('/people.js')).everybody().length >= 1000")
+	ada.is("(await import('/chat/people.js')).everybody().length >= 1000")
 }
 
 // What people say of themselves stays text, within its line, and in its own direction.
@@ -197,7 +197,7 @@ func TestGroupByKeyboard(t *testing.T) {
 	ada.lookBehind("group", "3 members")
 
 	// Replies that only a thread shows are not in the count.
-	const group = "(await import('/conversations.js')).joined().find((c) => c.group)"
+	const group = "(await import('/chat/conversations.js')).joined().find((c) => c.group)"
 	ada.until(group + ".read === 2")
 	ada.openConversation("#general")
 	bob.do(chat.Send{To: "ada,cy", Body: "in the thread", ReplyTo: 1, Placement: chat.InThread})
@@ -232,7 +232,7 @@ func TestPageShowsClosedGroup(t *testing.T) {
 	c.person(chat.Signup{Name: "cy"})
 	ada.visit("#/to/bob,cy")
 	ada.sees(".readonly", "cy is a new account")
-	ada.is("await (await import('/conversations.js')).loadConversations(), all('textarea').length") // as after each connect
+	ada.is("await (await import('/chat/conversations.js')).loadConversations(), all('textarea').length") // as after each connect
 
 	ada.visit("#/c/%d", closed)
 	ada.shows("hello")

@@ -21,7 +21,7 @@ const (
 	// twoFrames waits until the page has heard of scrolling and of new sizes.
 	twoFrames = "await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))"
 	// recordNotifications lists them in window.shown.
-	recordNotifications = `await (await import('/on_demand.js')).notifying(), window.shown = [], window.Notification = class {
+	recordNotifications = `await (await import('/chat/on_demand.js')).notifying(), window.shown = [], window.Notification = class {
 		static permission = 'granted';
 		constructor(title, { body }) { shown.push(title + ': ' + body); }
 		close() {}
@@ -48,7 +48,7 @@ func (p *tab) reloadAnew() {
 func (p *tab) readsToTheEnd(last string) {
 	p.t.Helper()
 	p.until("all('.scroller')[0].scrollTop = 1e9, "+twoFrames+`, texts('.body').at(-1) === $[0] && !all('a[aria-current].unread').length
-		&& (await import('/state.js')).state.open.read >= Number(all('article').at(-1).dataset.seq)`, last)
+		&& (await import('/lib/state.js')).state.open.read >= Number(all('article').at(-1).dataset.seq)`, last)
 }
 
 // readingPlace is the value of topMessage.
@@ -71,7 +71,7 @@ func (p *tab) readsAt(place readingPlace) {
 
 func (p *tab) isOnline(want bool) {
 	p.t.Helper()
-	p.until("(await import('/state.js')).state.online === $[0]", want)
+	p.until("(await import('/lib/state.js')).state.online === $[0]", want)
 }
 
 // The newest message stays in sight, whatever takes room from the list. A window without the focus reads nothing.
@@ -190,7 +190,7 @@ func TestWhileTheConnectionIsAway(t *testing.T) {
 func TestCacheIsBounded(t *testing.T) {
 	tier.Nightly(t, "page")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
-	const fill = `await import('/cache.js').then(({ cache, cached }) => {
+	const fill = `await import('/chat/cache.js').then(({ cache, cached }) => {
 		const rooms = Array.from({ length: $[0] }, (_, i) => ({ id: 100 + i, first: 1 }));
 		const messages = Array.from({ length: 300 }, (_, i) => ({ seq: i + 1, body: 'x'.repeat(800) }));
 		for (const room of rooms) cache(room, 0, { messages, from: 1, to: 300 }, 100);
@@ -346,7 +346,7 @@ func TestPlaceIsKeptAmongUnreadMessages(t *testing.T) {
 	bob.fill("#general", 120)
 	ada.until("all('.scroller')[0].scrollTop = 1e9, " + twoFrames + ", texts('.body').length === 120 && texts('.new + article .body')[0] === 'message 1'")
 	place := ada.scrollsUp(1200)
-	ada.until("delete document.hasFocus, all('.scroller')[0].dispatchEvent(new Event('scroll')), (await import('/state.js')).state.open.read > 0")
+	ada.until("delete document.hasFocus, all('.scroller')[0].dispatchEvent(new Event('scroll')), (await import('/lib/state.js')).state.open.read > 0")
 	ada.reloadAnew()
 	ada.until("texts('.body').length === 120")
 	ada.readsAt(place)

@@ -26,7 +26,7 @@ func (p *tab) reactionsAre(want string) {
 // outboxIsEmpty waits until all earlier commands of the page are decided.
 func (p *tab) outboxIsEmpty() {
 	p.t.Helper()
-	p.until("(await (await import('/sender.js')).run({markRead: {in: {name: '#general'}, seq: 0}})).class")
+	p.until("(await (await import('/net/sender.js')).run({markRead: {in: {name: '#general'}, seq: 0}})).class")
 }
 
 // A reaction shows at once and counts once, also if the leader is killed under it, and if it waits for a majority through a reload.
@@ -65,7 +65,7 @@ func TestReactionsAcrossKilledLeader(t *testing.T) {
 	ada.reactionsAre("👍 1 bob")
 	ada.until("all('article')[0].focus(), all('.quick').find((b) => b.textContent === '👀').click(), true")
 	ada.reactionsAre("👍 1 bob|*👀 1 You")
-	ada.until("(await (await import('/sender.js')).unsentTexts())") // the transactions before it are on the disk
+	ada.until("(await (await import('/net/sender.js')).unsentTexts())") // the transactions before it are on the disk
 	ada.hasKept()
 	ada.beginReload()
 	ada.until(hasReloaded)

@@ -87,7 +87,7 @@ func TestUploadsAfterARestore(t *testing.T) {
 	ada.hasStored(1)
 	c.stop()
 	room.press("Send")
-	ada.until("(await (await import('/sender.js')).unsentTexts())[0]?.command.send.files")
+	ada.until("(await (await import('/net/sender.js')).unsentTexts())[0]?.command.send.files")
 	const noteFiles = `((send) => WebSocket.prototype.send = function (frame) {
 		for (const call of JSON.parse(frame).calls ?? []) if (call.send?.files || call.dropFile) (window.naming ??= new Set()).add(call.dseq);
 		send.call(this, frame);

@@ -140,9 +140,14 @@ func (p *tab) beginReload() {
 
 const hasReloaded = "!window.isOld"
 
-// prelude is known to the expressions of tests. all finds what a user can see and reach.
+// prelude is known to the expressions of tests. all finds what a user can see and reach. importFile is import for a file of a part,
+// and for steps that also run in the pages of 0.2 and 0.3. Those have no folders: the name of a part begins the names of its files.
 const prelude = `const all = (css) => [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(css)].filter((e) => e.checkVisibility());
-	const texts = (css) => all(css).map((e) => e.textContent);`
+	const texts = (css) => all(css).map((e) => e.textContent);
+	const importFile = (path) => {
+		const root = document.querySelector('script[src$="/main.js"]').src, hasFolders = document.querySelector('script[src*="/net/"]');
+		return import(new URL(hasFolders ? path : path.split('/').slice(1).join('_'), root));
+	};`
 
 // evaluate runs an expression in which $ is args.
 func evaluate[T any](p *tab, expression string, args ...any) (T, error) {

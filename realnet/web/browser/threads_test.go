@@ -52,7 +52,7 @@ func (p *tab) visit(format string, args ...any) {
 // hasUnreadReplies asks a server for the account's mark in a thread.
 func (p *tab) hasUnreadReplies(root chat.Result, following bool, unread int) {
 	p.t.Helper()
-	p.until(`await import('/connection.js').then(({ ask }) => ask({ history: { conversation: $[0], root: $[1], latest: true, limit: 1 } }))
+	p.until(`await import('/net/connection.js').then(({ ask }) => ask({ history: { conversation: $[0], root: $[1], latest: true, limit: 1 } }))
 		.then(({ thread: { messages: [{ activity }] } }) => activity.following === $[2] && activity.unread === $[3])`, root.Conversation, root.Seq, following, unread)
 }
 
@@ -111,7 +111,7 @@ func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 	ada.seesNo("#thread")
 	ada.sees("#talk article:focus", "question")
 	adasRoom.composes("a draft", "")
-	ada.until("!location.hash.includes('/t/') && (await import('/state.js')).state.open.unread === 0")
+	ada.until("!location.hash.includes('/t/') && (await import('/lib/state.js')).state.open.unread === 0")
 }
 
 // A long thread opens with one page, at its end or where its unread replies begin. Links, search hits and a reload lead into it, and the room
@@ -127,7 +127,7 @@ func TestLongThread(t *testing.T) {
 	other := bob.say("#general", "other")
 	aside := bob.reply("#general", other, "aside")
 	room.holds("root", "between", "other")
-	ada.until("(await import('/state.js')).state.open.read === $[0]", aside.Seq)
+	ada.until("(await import('/lib/state.js')).state.open.read === $[0]", aside.Seq)
 
 	ada.until(`window.asked = [], ((send) => WebSocket.prototype.send = function (text) { asked.push(text); send.call(this, text); })(WebSocket.prototype.send)`)
 	ada.visit("#/c/%d/t/%d", root.Conversation, root.Seq)
@@ -177,14 +177,14 @@ func TestRoomOpensWithItsNewestSummary(t *testing.T) {
 	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}}).Conversation}
 	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "ada"})
 	seq := bob.say("#ops", "linked").Seq
-	ada.until("window.known = (await import('/conversations.js')).joined().find((c) => c.id === $[0] && c.last === $[1])", in.ID, seq)
-	ada.until(`await import('/state.js').then(({ emit }) => {
+	ada.until("window.known = (await import('/chat/conversations.js')).joined().find((c) => c.id === $[0] && c.last === $[1])", in.ID, seq)
+	ada.until(`await import('/lib/state.js').then(({ emit }) => {
 		addEventListener('hashchange', () => emit('summary', { ...known, topic: 'newer' }, known.index + 1000), { once: true });
 		return true;
 	})`)
 	ada.visit("#/c/%d/%d", in.ID, seq)
 	ada.sees(".body", "linked")
-	ada.is("(await import('/state.js')).state.open.topic === 'newer'")
+	ada.is("(await import('/lib/state.js')).state.open.topic === 'newer'")
 }
 
 // What happens in a thread while the page is away is there afterwards. Pending texts and drafts stay with their thread, and with a
@@ -206,7 +206,7 @@ func TestThreadOutlastsAnOutageAndARename(t *testing.T) {
 
 	ada.visit("#/c/%d/t/%d", in.ID, root.Seq)
 	thread.holds("root")
-	ada.until("!(await import('/state.js')).state.open.unread")
+	ada.until("!(await import('/lib/state.js')).state.open.unread")
 	ada.allAnswered()
 	c.stop()
 	ada.isOnline(false)
@@ -297,7 +297,7 @@ func TestReleasedPageServerLacksThreads(t *testing.T) {
 		const fetching = fetchSpan(state.open, 0, { after: 0, limit: 20 });
 		state.hello = hello;
 		return (await fetching).to === 20;
-	})(await import('/state.js'), await import('/span.js'))`)
+	})(await import('/lib/state.js'), await import('/chat/span.js'))`)
 	ada.visit("#/c/%d/t/%d", last.Conversation, last.Seq)
 	ada.sees("#thread .beginning", "once this server is upgraded")
 

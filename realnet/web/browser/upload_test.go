@@ -129,13 +129,13 @@ func (p *tab) hasStored(tiles int) {
 }
 
 // latestMessages asks a server for the open conversation, with its threads.
-const latestMessages = `(await (await import('/connection.js')).ask({ history: { conversation: (await import('/state.js')).state.open.id, latest: true, limit: 50 } })).thread.messages`
+const latestMessages = `(await (await importFile('net/connection.js')).ask({ history: { conversation: (await importFile('lib/state.js')).state.open.id, latest: true, limit: 50 } })).thread.messages`
 
 // hasSent waits until nothing is pending. Then the conversation must have exactly these messages, each as its text and its files.
 func (p *tab) hasSent(messages ...string) {
 	p.t.Helper()
-	p.until("(await (await import('/sender.js')).unsentTexts()).length === 0 && "+latestMessages+".length >= $[0]", len(messages))
-	got := value[[]string](p, `await import('/attachments.js').then(async ({ textOf }) => `+latestMessages+`
+	p.until("(await (await importFile('net/sender.js')).unsentTexts()).length === 0 && "+latestMessages+".length >= $[0]", len(messages))
+	got := value[[]string](p, `await importFile('chat/attachments.js').then(async ({ textOf }) => `+latestMessages+`
 		.map((m) => [textOf(m), ...m.files.map((f) => f.name + '=' + f.key.split('-')[1])].join(' ').trim()))`)
 	if a, b := strings.Join(got, "\n"), strings.Join(messages, "\n"); a != b {
 		p.t.Fatalf("the conversation has\n%s\nwant\n%s", a, b)
@@ -143,10 +143,10 @@ func (p *tab) hasSent(messages ...string) {
 }
 
 // keptFiles counts what the browser has stored of attached files.
-const keptFiles = `(await (await import('/v/' + Start.version + '/upload_store.js')).keptIDs()).length`
+const keptFiles = `(await (await importFile('parts/upload/store.js')).keptIDs()).length`
 
 // lastUpload is what the cluster has answered for the one file that the browser keeps.
-const lastUpload = `await import('/v/' + Start.version + '/upload_store.js').then(async (s) => (await s.read('stored', (await s.keptIDs())[0])).file)`
+const lastUpload = `await importFile('parts/upload/store.js').then(async (s) => (await s.read('stored', (await s.keptIDs())[0])).file)`
 
 // Files are pasted, chosen and dropped, in a room and in a thread. They stay with their draft, and an edit changes only the text.
 func TestSendFiles(t *testing.T) {
@@ -191,7 +191,7 @@ func TestSendFiles(t *testing.T) {
 	thread.drop(log)
 	ada.hasStored(1)
 	ada.is("all('#thread .tile').length === 1")
-	value[any](ada, "(await import('/sender.js')).run({ dropFile: { file: parseInt(("+lastUpload+").key) } })")
+	value[any](ada, "(await import('/net/sender.js')).run({ dropFile: { file: parseInt(("+lastUpload+").key) } })")
 	thread.press("Send")
 	ada.hasSent(fmt.Sprint("both files ", plan, " ", odd), log.String())
 	ada.sees("#thread article", "log.txt")

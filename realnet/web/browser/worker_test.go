@@ -87,7 +87,7 @@ func openPushed(t *testing.T, c *cluster) *pushedTab {
 	f.answer(p.files)
 	p.tab = openWith(t, f.url, "navigator.setAppBadge = async (count) => { window.badge = count; };").signUp("ada")
 	p.hasKept()
-	p.uid = value[int](p.tab, "(await import('/state.js')).state.me.uid")
+	p.uid = value[int](p.tab, "(await import('/lib/state.js')).state.me.uid")
 	var id atomic.Pointer[serviceworker.RegistrationID]
 	check(t, chromedp.Listen(p.ctx, func(event any) {
 		if e, ok := event.(*serviceworker.EventWorkerRegistrationUpdated); ok && len(e.Registrations) > 0 {
@@ -284,11 +284,11 @@ func TestSafeAreas(t *testing.T) {
 	}
 	p.sees("h1", "Create")
 	look("signup")
-	p.signUp("ada").until("await (await import('/on_demand.js')).notifying(), Object.defineProperty(Notification, 'permission', { value: 'default' })")
+	p.signUp("ada").until("await (await import('/chat/on_demand.js')).notifying(), Object.defineProperty(Notification, 'permission', { value: 'default' })")
 	p.say("hello")
 	p.shows("hello")
 	p.sees(".offer", "Get notified")
-	p.until("(await import('/dom.js')).toast('A note.'), document.querySelector('#toast p').remove = () => {}") // it stays, however slow the machine is
+	p.until("(await import('/lib/dom.js')).toast('A note.'), document.querySelector('#toast p').remove = () => {}") // it stays, however slow the machine is
 	look("talk")
 	p.until("document.getElementById('toast').replaceChildren(), true")
 	p.until("document.getElementById('open-menu').click(), true")

@@ -1,23 +1,23 @@
 // Starts the page, and keeps its banner, its account and its buttons up to date.
 
-import { allowSeveralDevices, showAccount } from './account.js';
-import { layerOpened } from './back.js';
-import { call, check, connect, isSignedOut, request } from './connection.js';
-import { loadConversations, renderList } from './conversations.js';
-import { $, closeDialog, el, fill, isolated, showError } from './dom.js';
-import { checkDrafts } from './drafts.js';
-import { listenForKeys } from './keys.js';
-import { erasing, prefetch, showOnDemand, showSearch } from './on_demand.js';
-import './pending.js';
-import { avatarOf, directory, nameOf, showFromDirectory } from './people.js';
-import './persist.js';
-import { goTo } from './places.js';
-import { explain } from './refusals.js';
-import { browseRooms, choosePerson, showDetails } from './rooms.js';
-import { adminSection, closeAdministration, panes, route } from './routes.js';
-import { startSender, unsentTexts } from './sender.js';
-import { signIn } from './signin.js';
-import { emit, on, sleep, state } from './state.js';
+import { allowSeveralDevices, showAccount } from './chat/account.js';
+import { layerOpened } from './lib/back.js';
+import { call, check, connect, isSignedOut, request } from './net/connection.js';
+import { loadConversations, renderList } from './chat/conversations.js';
+import { $, closeDialog, el, fill, isolated, showError } from './lib/dom.js';
+import { checkDrafts } from './chat/drafts.js';
+import { listenForKeys } from './chat/keys.js';
+import { erasing, prefetch, showOnDemand, showSearch } from './chat/on_demand.js';
+import './chat/pending.js';
+import { avatarOf, directory, nameOf, showFromDirectory } from './chat/people.js';
+import './chat/persist.js';
+import { goTo } from './chat/places.js';
+import { explain } from './net/refusals.js';
+import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
+import { adminSection, closeAdministration, panes, route } from './chat/routes.js';
+import { startSender, unsentTexts } from './net/sender.js';
+import { signIn } from './chat/signin.js';
+import { emit, on, sleep, state } from './lib/state.js';
 
 let bannerTimer = 0;
 

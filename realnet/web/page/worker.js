@@ -1,4 +1,4 @@
-// The service worker. It opens the page from the files that update.js has kept, so a reload needs no server. It also shows what the
+// The service worker. It opens the page from the files that chat/update.js has kept, so a reload needs no server. It also shows what the
 // cluster sends by Web Push, and leads from a notification to its message.
 //
 // A browser may run this worker with the files of any other version. So it knows no version, and the cache keeps its form:
@@ -88,7 +88,7 @@ function read(payload) {
  */
 async function isNews({ tag, data: { account, time, seq = 0 } }) {
   if (!time || tag === 'test') return true;
-  const cache = await caches.open('notified'); // installed.js deletes it at sign-out
+  const cache = await caches.open('notified'); // chat/installed.js deletes it at sign-out
   const key = `${account} ${tag}`;
   /** @type {[key: string, time: number, seq: number][]} the latest last */
   const all = await (await cache.match('/notified'))?.json().catch(() => null) ?? [];
@@ -115,7 +115,7 @@ async function tabs() {
   return all.filter(({ url }) => PAGE_PATHS.includes(new URL(url).pathname));
 }
 
-/** onTap takes only the fragment of a link, so it never leaves this origin. installed.js checks the account. @param {About} about */
+/** onTap takes only the fragment of a link, so it never leaves this origin. chat/installed.js checks the account. @param {About} about */
 async function onTap({ account, link }) {
   const hash = typeof link === 'string' && link.startsWith('#/') ? link : '';
   const url = `${location.origin}/${hash && account ? `?account=${Number(account)}` : ''}${hash}`;

@@ -1,5 +1,5 @@
 // .ci/lint-js fails unless ESLint and tsc find these faults.
-import { ask } from '../../../realnet/web/page/connection.js';
+import { ask } from '../../../realnet/web/page/net/connection.js';
 
 const unused = 1; // for ESLint
 

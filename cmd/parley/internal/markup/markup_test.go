@@ -30,7 +30,7 @@ type reading struct {
 func pageReader(t testing.TB) func(testing.TB, string) reading {
 	// goja's own matchAll compiles its pattern at each call.
 	script := "String.prototype.matchAll = function (re) { const all = []; for (let m; m = re.exec(this);) all.push(m); return all; };\n"
-	for _, name := range []string{"links.js", "markup.js"} {
+	for _, name := range []string{"chat/links.js", "chat/markup.js"} {
 		text, err := os.ReadFile("../../../../realnet/web/page/" + name)
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 
 // The terminal and the page have words for every limit, and those name its setting.
 func TestRefusalsNameTheirLimit(t *testing.T) {
-	page, err := os.ReadFile("../../../../realnet/web/page/refusals.js")
+	page, err := os.ReadFile("../../../../realnet/web/page/net/refusals.js")
 	if err != nil {
 		t.Fatal(err)
 	}

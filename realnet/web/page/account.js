@@ -1,8 +1,0 @@
-// Opening the dialogs about one's own account. They are in directory_account.js, which is loaded on demand.
-
-import { directory, labelOf, showFromDirectory } from './people.js';
-import { state } from './state.js';
-
-export const showAccount = () => showFromDirectory(labelOf(state.me.name), (loaded) => loaded.showAccount());
-
-export const allowSeveralDevices = async () => (await directory()).allowSeveralDevices();

@@ -1,0 +1,76 @@
+// The files of messages, as far as a first visit needs them: their names, and a box of the right size for each.
+// parts/files fills the boxes. It loads on demand, and changes no size, so nothing moves when it or a picture arrives.
+
+import { el, icon } from '../lib/dom.js';
+import { loader } from './on_demand.js';
+import { labelOf } from './people.js';
+import { beginning, renderPlain } from './text.js';
+
+/** @typedef {{body: string, author?: number, files?: Received.File[], removedBy?: string, authorErased?: boolean}} Text a message. Servers of version 0.2 send no files */
+/** @typedef {{conversation: number, seq: number, author: number, name: string, date: number, files: Received.File[]}} Shared a message with files. name: of its author */
+
+export const CLIP = 'm16 9-6 6a4 4 0 0 1-6-6l6-6a2.7 2.7 0 0 1 4 4l-6 6a1.4 1.4 0 0 1-2-2l5-5';
+
+export const fileViews = loader('files', async () => views = await import('../parts/files/files.js'));
+/** @type {typeof import('../parts/files/files.js') | undefined} */
+let views;
+
+/** @param {Text} m */
+export const filesOf = (m) => (m.body && m.files) || [];
+
+/** @param {Text} m */
+const namesOf = (m) => filesOf(m).map((f) => f.name);
+
+/** withFiles is the body of a message with files, as chat.WithFiles writes it. @param {string} text @param {string[]} names */
+export const withFiles = (text, names) => [text, ...names.map((name) => `[file: ${name.replaceAll('@', '＠').replaceAll('`', "'")}]`)].filter(Boolean).join('\n');
+
+/** textOf is a body without the lines that name its files. An older client may have edited them away. @param {Text} m */
+export function textOf(m) {
+  const lines = withFiles('', namesOf(m));
+  return lines && `\n${m.body}`.endsWith(`\n${lines}`) ? m.body.slice(0, -lines.length - 1) : m.body;
+}
+
+/** summaryOf is for places that take only a string. @param {Text} m */
+export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim();
+
+/**
+ * whyNoText is what stands in place of a message without a body. An imported one may have no author.
+ * @param {Text} m @param {boolean} [several] it stands for those before it too
+ */
+export const whyNoText = ({ author, removedBy, authorErased }, several) => (several ? 'These messages were ' : 'This message was ')
+  + (authorErased ? 'erased with the author’s account.' : removedBy ? `removed by ${labelOf(removedBy)}.` : author === 0 ? 'deleted.' : 'taken back.');
+
+/**
+ * renderBrief shows the beginning of a message in a line. Names of files get no formatting.
+ * @param {Text} m @param {string} more stands behind a text that was cut
+ */
+export function renderBrief(m, more = '') {
+  if (!m.body) return el('bdi', whyNoText(m));
+  const text = textOf(m);
+  return [renderPlain(beginning(text)), beginning(text) !== text && more, filesOf(m).length && el('span', namesOf(m).map(renderClip))];
+}
+
+/** @param {import('../lib/dom.js').Child} name of a file */
+export const renderClip = (name) => el('span.clip', ' ', icon(CLIP), el('bdi', name));
+
+/** kindOf says how a file is shown. Servers send the other kinds as downloads. @param {Received.File} f */
+export const kindOf = ({ type, width, height, lost }) => (lost ? 'other' : type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 5e7 ? 'picture' : 'other'));
+
+/**
+ * withViews calls use at once if parts/files/files.js is there, and otherwise when it has arrived. It tries again as long as node is shown.
+ * @template T @param {Element} node @param {(loaded: NonNullable<typeof views>) => T} use @returns {T | undefined}
+ */
+export function withViews(node, use) {
+  if (views) return use(views);
+  fileViews().then(use, () => setTimeout(() => node.isConnected && withViews(node, use), 3000));
+}
+
+/** @param {Shared} m @param {string} id of the message's element */
+export function renderFiles(m, id) {
+  const list = el('ul.files', m.files.map((f) => {
+    const box = el('li', { className: kindOf(f) }, el('bdi', f.name));
+    if (f.width) box.style.cssText = `--w:${f.width}px;--ratio:${f.width / f.height}`;
+    return box;
+  }));
+  return withViews(list, (loaded) => loaded.showFiles(list, m, id)) ?? list;
+}

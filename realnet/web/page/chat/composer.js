@@ -1,0 +1,332 @@
+// Writing: the text field, replies and edits.
+
+/** @import { Conversation, Message } from './conversations.js' */
+/** @import { Draft } from './drafts.js' */
+/** @import { Timeline } from './timeline.js' */
+import { filesOf, summaryOf, textOf, withFiles } from './attachments.js';
+import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
+import { button, confirm, el, fill, reconcile, showError, toast } from '../lib/dom.js';
+import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
+import { MentionHint } from './mention_hint.js';
+import { showNamesake } from './namesake.js';
+import { finding } from './on_demand.js';
+import { labelOf, onPeople, titleOf } from './people.js';
+import { changeRoom } from './rooms.js';
+import { aboutMessage, post } from '../net/sender.js';
+import { emit, isRoom, on, state } from '../lib/state.js';
+import { utf8 } from './text.js';
+
+// the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
+const IME = 229;
+
+const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
+
+let composers = 0;
+
+// A Composer lives as long as the page. Its owner puts element into the document, and calls show for each conversation or thread.
+export class Composer {
+  #hint = new MentionHint();
+  #quote = el('div.context');
+  #readOnly = el('div.readonly');
+  #namesake = el('div.readonly');
+  #input = el('textarea', { rows: 1, dir: 'auto', ariaLabel: 'Message' });
+  #send = el('button.primary', 'Send');
+  #alsoLabel = el('span.name');
+  #also = el('input', { type: 'checkbox' });
+  #alsoRow = el('label.check', { hidden: true }, this.#also, this.#alsoLabel);
+  #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#send);
+  #typing = el('div.typing');
+  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#readOnly, this.#form, this.#typing);
+  /** @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it */
+  tray;
+
+  #timeline;
+  #conversation = NO_CONVERSATION;
+  #root = 0; // the number of the message in whose thread it writes, or 0
+  // counts the calls of show, so that a late answer can tell that the user has gone elsewhere
+  #shown = 0;
+  /** @type {Draft} */
+  #draft = { text: '' };
+  #completed = ''; // the text at the last Tab: a second Tab leaves the field
+  /** @type {import('../parts/find/find.js').Suggestions | null} */
+  #suggestions = null;
+
+  /** @param {Timeline} timeline whose messages it replies to and edits */
+  constructor(timeline) {
+    if (++composers === 1) [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
+    this.#timeline = timeline;
+    timeline.composer = this;
+    on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
+    on('reconnected', () => this.#refreshTarget());
+    on('erased', () => this.#refreshTarget());
+    on('push', (push) => {
+      const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
+      if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
+    });
+    addEventListener('storage', ({ key }) => this.#conversation.name && isDraftKey(key) && this.load()); // from another tab
+    addEventListener('resize', () => this.#render());
+    on('opened', () => this.#render()); // a thread takes some of its width
+    onPeople(() => this.#render());
+    this.#input.oninput = () => this.#edited();
+    this.element.onkeydown = (event) => this.#keyPressed(event);
+    this.#form.onsubmit = (event) => {
+      event.preventDefault();
+      this.#submit();
+      this.focus();
+    };
+  }
+
+  /** show goes on with the draft for c, or for the thread of its message root. @param {Conversation} c */
+  show(c, root = 0) {
+    this.#shown++;
+    this.#root = root;
+    this.#draft = loadDraft(c, root);
+    this.#also.checked = false;
+    this.#suggestions?.close();
+    this.#changed(c);
+    showNamesake(this.#namesake, c);
+    this.#refreshTarget();
+    this.offerFocus();
+  }
+
+  // offerFocus takes the focus, unless that would bring up a keyboard which the user has not asked for. It says whether it did.
+  offerFocus() {
+    if (!isTouchScreen()) this.focus();
+    return document.activeElement === this.#input;
+  }
+
+  /**
+   * compose begins a reply or an edit.
+   * @param {'reply' | 'edit'} kind @param {Message} message
+   */
+  compose(kind, message) {
+    const { edit, ...rest } = this.#draft;
+    confirmTarget(message);
+    if (edit && edit.text !== textOf(edit.message)) toast('Save or cancel your edit first.');
+    else this.#set(kind === 'edit' ? { ...rest, edit: { message, text: textOf(message) } } : { ...rest, replyTo: message });
+    this.focus();
+  }
+
+  focus() {
+    this.#input.focus();
+  }
+
+  // cancel ends the edit, or else the reply. It says whether one was shown.
+  cancel() {
+    const { replyTo, edit, ...rest } = this.#draft;
+    if (!this.#quote.firstChild) return false;
+    this.#set({ ...rest, replyTo: edit && replyTo });
+    this.focus();
+    return true;
+  }
+
+  // load shows the draft as it is stored.
+  load() {
+    this.#draft = loadDraft(this.#conversation, this.#root);
+    this.#render();
+  }
+
+  /** @param {Draft} draft */
+  #set(draft) {
+    this.#draft = draft;
+    this.#render();
+    saveDraft(this.#conversation, this.#root, draft);
+  }
+
+  #edited() {
+    const { edit } = this.#draft;
+    const text = this.#input.value;
+    this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
+    if (!edit && text) emit('typed', this.#conversation, this.#root);
+    this.#loadSuggestions().catch(() => {}); // the next key tries again
+  }
+
+  // render holds the composer's height while it measures the field. Otherwise the list above would grow for a moment, and lose its end.
+  #render() {
+    if (!this.#conversation.name) return this.#renderTarget(); // a closed thread keeps no quote
+    const input = this.#input;
+    const { edit, text } = this.#draft;
+    const written = edit?.text ?? text;
+    this.element.style.minHeight = `${this.element.getBoundingClientRect().height}px`;
+    this.#hint.show(this.#conversation);
+    this.#renderRights(Boolean(written || this.#draft.files));
+    this.#renderTarget();
+    this.tray?.show(this.#conversation, this.#root, this.#draft);
+    if (input.value !== written) {
+      input.value = written;
+      this.#suggestions?.close();
+    }
+    if (input.clientWidth) this.#fitField();
+    this.element.style.minHeight = '';
+  }
+
+  #fitField() {
+    const input = this.#input;
+    const { scrollTop } = input;
+    input.style.height = '';
+    if (input.value) input.style.height = `${input.scrollHeight}px`;
+    input.scrollTop = scrollTop;
+  }
+
+  /** @param {boolean} hasDraft */
+  #renderRights(hasDraft) {
+    const c = this.#conversation;
+    const lines = whyReadOnly(c, this.#root);
+    this.#form.hidden = lines.length > 0;
+    this.#input.placeholder = this.#root ? 'Reply…' : `Message ${titleOf(c)}`;
+    this.#input.ariaLabel = this.#root ? 'Reply in the thread' : 'Message';
+    this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit);
+    if (this.#root) fill(this.#alsoLabel, isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group' : 'as a direct message'}`);
+    if (lines.length > 0 && hasDraft) lines.push('Your draft');
+    reconcile(this.#readOnly, lines, String, (text) => {
+      if (text === 'Join') return button(text, () => changeRoom('JOIN', this.#conversation), '.primary');
+      return text === 'Your draft' ? button(text, () => this.#showDraft()) : el('p', text);
+    });
+  }
+
+  // showDraft is for a text that cannot be sent here.
+  #showDraft() {
+    const { edit, text } = this.#draft;
+    confirm('Your draft', withFiles([text, edit?.text].filter(Boolean).join('\n'), this.#names()), 'Discard', () => {
+      this.tray?.clear();
+      this.#set({ text: '' });
+    });
+  }
+
+  #renderTarget() {
+    const target = isWritable(this.#conversation) && targetOf(this.#draft);
+    const label = this.#draft.edit ? 'Save' : 'Send';
+    if (this.#send.textContent !== label) fill(this.#send, label);
+    const parts = target ? [[this.#draft.edit ? 'Editing' : `Replying to ${labelOf(target.name)}`, [...summaryOf(target)].slice(0, 200).join('')], []] : [];
+    reconcile(this.#quote, parts, String,
+      ([title, body]) => (title ? el('p.quote', el('b', title), ' ', el('bdi', body)) : button('Cancel', () => this.cancel(), '.quiet')));
+  }
+
+  /** @param {Message} old @param {Message | undefined} today */
+  #retarget(old, today) {
+    const was = this.#draft;
+    const draft = retarget(was, old, today);
+    if (JSON.stringify([draft.replyTo, draft.edit]) === JSON.stringify([was.replyTo, was.edit])) return;
+    if (was.edit && !draft.edit) toast('The message that you were editing is gone. What you wrote is kept as a new message.');
+    else if (was.replyTo && !draft.replyTo) toast('The message that you were replying to is gone. What you wrote is kept.');
+    this.#set(draft);
+  }
+
+  // refreshTarget asks a server for the messages that the draft names. Without an answer they stay, and submit asks again.
+  async #refreshTarget() {
+    const shown = this.#shown;
+    const c = this.#conversation;
+    for (const target of isWritable(c) ? [this.#draft.edit?.message, this.#draft.replyTo] : []) {
+      const today = target && await fetchAgain(c.id, target).catch(() => null);
+      if (target && today !== null && this.#shown === shown) this.#retarget(target, today);
+    }
+  }
+
+  // names are those of the files that the message will have. An edit changes only the text.
+  #names() {
+    const { edit, files = [] } = this.#draft;
+    return (edit ? filesOf(edit.message) : files).map((f) => f.name);
+  }
+
+  async #submit() {
+    const body = this.#input.value.trimEnd();
+    const c = this.#conversation;
+    const { maxBody } = state.hello.policy;
+    const bytes = utf8(withFiles(body, this.#names())).length;
+    if (!bytes || this.tray?.blocksSending()) return;
+    if (bytes > maxBody) return toast(`This text has ${bytes.toLocaleString()} bytes. A message can have ${maxBody.toLocaleString()}.`);
+
+    const target = targetOf(this.#draft);
+    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target);
+    const now = () => [this.#shown, this.#input.value, this.#names()].join();
+    const before = now();
+    if (await this.#hint.mayPost(c, body) && now() === before) await this.#post(body);
+  }
+
+  /** @param {string} body */
+  async #post(body) {
+    const [c, root] = [this.#conversation, this.#root];
+    const { text, files, replyTo, edit } = this.#draft;
+    const whole = withFiles(body, this.#names());
+    /** @type {Sent.Send} */
+    const send = { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body };
+    /** @type {Sent.Send} */
+    const place = root ? { replyTo: root, placement: this.#also.checked ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' } : { replyTo: replyTo?.seq };
+    /** @type {Command} */
+    const command = edit ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } } : { send: { ...send, ...place } };
+    const named = targetOf(this.#draft) ?? (root ? this.#timeline.held(root) ?? state : undefined); // the root is no later than state.index
+    this.#set(edit ? { text, files, replyTo } : { text: '' });
+    if (!edit) {
+      this.#also.checked = false;
+      this.#timeline.showLatest();
+    }
+    try {
+      await post({ command, text: whole, ...!edit && files && { files, words: body }, to: c.name, conversation: c.id, root, about: named && aboutMessage(named, { send }) });
+    } catch (error) {
+      const since = loadDraft(c, root); // the user may have gone on, or elsewhere
+      saveDraft(c, root, edit ? { ...since, edit } : joinDrafts({ ...since, replyTo, text: body, files }, since));
+      this.load();
+      throw error;
+    }
+    await this.#hint.check(c, body);
+  }
+
+  /** @param {Message} target @returns {Promise<void>} */
+  async #submitOnceConfirmed(target) {
+    const [shown, text] = [this.#shown, this.#input.value];
+    await this.#refreshTarget();
+    if (this.#shown !== shown || this.#input.value !== text) return;
+    if (targetOf(this.#draft)?.index !== target.index) return; // it is gone, and the user was told
+    if (isConfirmed(target)) return this.#submit();
+    toast('Not sent: the page needs a connection to find the message that this is about. Your text is kept.');
+  }
+
+  // loadSuggestions does nothing before the text has a sign that opens a list.
+  async #loadSuggestions() {
+    if (this.#suggestions || !/[@#:＠＃：]/.test(this.#input.value)) return;
+    const { Suggestions } = await finding();
+    this.#suggestions ??= new Suggestions(this.#input, () => this.#conversation);
+  }
+
+  // tabEarly completes a name whose list is still being loaded.
+  #tabEarly() {
+    const { value, selectionEnd } = this.#input;
+    if (this.#suggestions || value === this.#completed || !/(?<!\w)[@#:]\S{0,80}$/.test(value.slice(0, selectionEnd))) return false;
+    this.#completed = value;
+    this.#loadSuggestions().then(() => this.#input.value === value && this.#suggestions?.tab(), showError);
+    return true;
+  }
+
+  /** @param {Conversation} c */
+  #changed(c) {
+    this.#conversation = c;
+    emit('composing', this.#typing, c, this.#root);
+    this.#render();
+  }
+
+  /** @param {KeyboardEvent} event */
+  #keyPressed(event) {
+    if (event.isComposing || event.keyCode === IME) return;
+    const { key, shiftKey, altKey } = event;
+    const command = event.ctrlKey || event.metaKey;
+    const inField = event.target === this.#input;
+    const plain = inField && !shiftKey && !altKey && !command;
+    if (inField && (this.#suggestions?.takes(event) || (plain && key === 'Tab' && this.#tabEarly()))) return event.preventDefault();
+    const editable = plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
+    if (inField && key === 'Enter' && !shiftKey && (command || !isTouchScreen())) this.#submit();
+    else if (key === 'Escape' && this.#quote.firstChild) this.cancel();
+    else if (editable) this.compose('edit', editable);
+    else return;
+    event.preventDefault();
+  }
+}
+
+/** @param {Conversation} c @param {number} root */
+function whyReadOnly(c, root) {
+  if (isWritable(c)) return root && root < c.first ? [`You cannot reply in a thread ${root > c.erased ? 'that began before you joined' : 'whose first message was erased'}.`] : [];
+  if (c.group) return [c.gone ? 'You are no longer in this group.' : 'One of its people has gone, so this group is closed.'];
+  if (!isRoom(c)) return [c.name.endsWith('(bot)') ? 'This program takes no messages.' : 'This account was deleted.'];
+  if (c.gone) return [c.deleted ? 'This room was deleted.' : 'You are no longer in this room.'];
+  if (c.archived) return ['This room is archived.'];
+  return [`You are reading ${titleOf(c)} without being a member.`, ...state.me.guest ? [] : ['Join']];
+}

@@ -1,0 +1,120 @@
+// Loads parts of the page when they are first used. Each has a folder in parts, and its entry point has the name of that folder.
+// Their files are those of this page's version: files.go names them in #on-demand.
+
+import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
+import { remember, remembered } from '../lib/state.js';
+
+/** @type {{section: string, end: AbortController} | null} */
+let shown = null;
+let startTimer = 0;
+
+/** @param {HTMLLinkElement} link */
+async function fetchFile(link) {
+  const url = link.getAttribute('href') ?? '';
+  const kept = navigator.serviceWorker?.controller && await caches.match(url, { ignoreVary: true }).catch(() => null);
+  if (!kept) await window.Start?.download({ url, integrity: link.integrity });
+}
+
+/** addLink returns when a style sheet is in force. @param {HTMLLinkElement} link */
+function addLink(link) {
+  const copy = document.head.appendChild(document.importNode(link));
+  return link.rel === 'stylesheet'
+    && new Promise((resolve, reject) => Object.assign(copy, { onload: resolve, onerror: () => reject(new Error('Parley could not load its styles.')) }));
+}
+
+/** @param {string} part */
+const linksOf = (part) => [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')]
+  .filter((link) => link.getAttribute('href')?.includes(`/parts/${part}/`));
+
+/**
+ * loader has all files whole before the browser sees a link to any, because a browser never tries a failed module again.
+ * @template T @param {string} part @param {() => Promise<T>} start
+ */
+export function loader(part, start) {
+  /** @type {Promise<T> | null} */
+  let loading = null;
+  const links = linksOf(part);
+  return () => loading ??= Promise.all(links.map(fetchFile)).then(() => Promise.all(links.map(addLink))).then(start).catch((error) => {
+    loading = null;
+    throw new Error(`${error.message} If trying again does not help, or the servers were upgraded, reload the page.`);
+  });
+}
+
+export const administration = loader('admin', () => import('../parts/admin/admin.js'));
+export const erasing = loader('erasure', () => import('../parts/erasure/erasure.js'));
+export const finding = loader('find', () => import('../parts/find/find.js'));
+export const notifying = loader('notifications', () => import('../parts/notifications/notifications.js'));
+export const threading = loader('thread', () => import('../parts/thread/thread.js'));
+export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
+
+// startListeners tries until it succeeds, as no click would ask for these files again.
+function startListeners() {
+  Promise.all([notifying(), erasing()]).catch(() => {
+    clearTimeout(startTimer);
+    startTimer = setTimeout(startListeners, 10000);
+  });
+}
+
+// prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
+// It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages, and erasure.
+export const prefetch = () => Promise.allSettled([uploading(), startListeners(), ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile)]);
+
+// showSearch opens its field at once, so that no key is lost while the rest loads.
+export function showSearch() {
+  const meanwhile = { edited: false, entered: false };
+  const node = form(field('Room, person or words', 'words', { maxLength: 256, value: remembered('search'), enterKeyHint: 'go' }),
+    'Search', async (values) => (await finding()).search(values));
+  const [input] = textFields(node);
+  input.oninput = () => {
+    Object.assign(meanwhile, { edited: true, entered: false });
+    remember('search', input.value);
+  };
+  input.onkeydown = ({ key }) => !(meanwhile.entered = key === 'Enter'); // false prevents the default
+  const rest = el('div');
+  dialog('Search', node, rest);
+  input.select();
+  load(rest, async () => {
+    const { startSwitcher } = await finding();
+    return node.isConnected && startSwitcher(node, meanwhile);
+  });
+}
+
+/** @param {string} section */
+export async function showAdministration(section) {
+  if (shown?.section === section) return; // each new connection opens the address again
+  shown?.end.abort();
+  shown = { section, end: new AbortController() };
+  const { signal } = shown.end;
+  const body = $('admin-body');
+  if ($('admin').hidden) {
+    $('talk').hidden = true;
+    $('admin').hidden = false;
+    $('admin-title').focus();
+    fill(body, el('div.parts', el('p.hint', 'Loading…')));
+  }
+  const admin = await administration().catch((/** @type {Error} */ error) => {
+    shown = null;
+    fill(body, el('div.parts', el('p.error', { role: 'alert' }, error.message), button('Try again', () => showAdministration(section))));
+  });
+  if (admin && !signal.aborted) admin.showSection(section, signal);
+}
+
+export function hideAdministration() {
+  shown?.end.abort();
+  shown = null;
+  $('admin').hidden = true;
+  $('talk').hidden = false;
+  fill($('admin-body'));
+}
+
+/** showOnDemand opens a dialog at once, and lets the loaded one take its place. @param {string} title @param {'showInvite' | 'showDevices'} show */
+export function showOnDemand(title, show) {
+  const part = el('div');
+  dialog(title, part);
+  const isShown = thisDialog();
+  load(part, async () => {
+    const admin = await administration();
+    if (isShown()) admin[show]();
+    return null;
+  });
+}

@@ -1,0 +1,73 @@
+// The names in the form for signing up. What can be an account's name is one. Anything else becomes the display name, and the
+// form proposes an account name for it.
+
+import { el, field, textFields, toast } from '../lib/dom.js';
+import { askAbout, oneLine } from './people.js';
+import { NAME_RULE } from '../net/refusals.js';
+import { run } from '../net/sender.js';
+import { knowsLevel7, on, state } from '../lib/state.js';
+
+const WISH = 'display name'; // in localStorage from the sign-up on, until a server has answered
+const SPELLED = /** @type {Record<string, string>} */ ({ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ð: 'd', þ: 'th', ı: 'i', ə: 'e', ħ: 'h' });
+
+/** @param {string} name */
+export const isAccountName = (name) => /^[a-z0-9][\w.-]{0,31}$/i.test(name);
+
+/** propose makes "zoe.muller" of "Zoë Müller". It is empty for a name without Latin letters. @param {string} name */
+export function propose(name) {
+  const latin = name.normalize('NFKD').toLowerCase().replace(/[\p{M}'’]/gu, '').replace(/./g, (c) => SPELLED[c] ?? c);
+  return /[a-z]/.test(latin) ? (latin.match(/[a-z0-9]+(-[a-z0-9]+)*/g) ?? []).join('.').slice(0, 30).replace(/[.-]$/, '') : '';
+}
+
+export function signupNames() {
+  const first = field('Name', 'name', { autocomplete: 'username', maxLength: 80 }, knowsLevel7() ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE);
+  const why = el('span');
+  const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [why, NAME_RULE]);
+  const [[name], [account]] = [textFields(first), textFields(second)];
+  let proposed = '';
+  let taken = 0; // proposals that were refused
+  second.hidden = true;
+
+  function update() {
+    const typed = oneLine(name.value);
+    second.hidden = account.disabled = !knowsLevel7() || !typed || isAccountName(typed);
+    name.autocomplete = second.hidden ? 'username' : 'name';
+    const base = propose(typed);
+    if (account.value === proposed || !account.value) account.value = proposed = base && base + (taken ? taken + 1 : '');
+    why.textContent = base ? 'You sign in with it, and others mention you by it. ' : 'Choose one in Latin letters, to sign in with. ';
+  }
+  name.oninput = () => {
+    taken = 0;
+    update();
+  };
+
+  /** create signs up. @param {(accountName: string) => Promise<unknown>} signUp */
+  async function create(signUp) {
+    const wanted = second.hidden ? name.value.trim() : account.value.trim();
+    localStorage.removeItem(WISH);
+    if (second.hidden) return signUp(wanted);
+    localStorage.setItem(WISH, JSON.stringify([wanted, oneLine(name.value)]));
+    return signUp(wanted).catch((error) => {
+      if (error.code) localStorage.removeItem(WISH); // else the account may have been made
+      if (error.field === 'name') error.field = 'account';
+      if (error.code === 'E_NAME_TAKEN' && wanted === proposed) {
+        taken++;
+        update();
+        error.message = `${wanted} is taken. Try ${proposed}, or choose another account name.`;
+      }
+      throw error;
+    });
+  }
+  return { fields: [first, second], create };
+}
+
+let isSetting = false;
+
+on('listed', async () => {
+  const [name, displayName] = JSON.parse(localStorage.getItem(WISH) ?? '[]');
+  if (name !== state.me.name || isSetting || !knowsLevel7()) return;
+  isSetting = true;
+  await run({ setProfile: { parts: 1, displayName } }).catch((error) => toast(`You are ${name}. Your display name was not saved: ${error.message}`));
+  localStorage.removeItem(WISH);
+  await askAbout([name]);
+});

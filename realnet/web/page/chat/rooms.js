@@ -1,0 +1,22 @@
+// Changing rooms, and opening the dialogs about conversations. Those are in parts/directory/rooms.js, which is loaded on demand.
+
+import { showFromDirectory, titleOf } from './people.js';
+import { runNow } from '../net/sender.js';
+import { state } from '../lib/state.js';
+
+/** @template T @typedef {T extends `ROOM_OP_${infer Op}` ? Op : never} WithoutPrefix */
+/** @typedef {WithoutPrefix<Sent.RoomOp>} Op */
+
+/** @param {Op} op @param {Sent.Where} room @param {Sent.ChangeRoom} [fields] */
+export function changeRoom(op, { id, name }, fields) {
+  return runNow({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } });
+}
+
+export const browseRooms = () => showFromDirectory('Rooms', (loaded) => loaded.browseRooms());
+
+export const choosePerson = () => showFromDirectory('Write to somebody', (loaded) => loaded.chooseRecipients());
+
+export function showDetails() {
+  const c = state.open;
+  return c && showFromDirectory(titleOf(c), (loaded) => loaded.showDetails(c));
+}

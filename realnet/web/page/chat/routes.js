@@ -1,0 +1,149 @@
+// Opens what the address names:
+//
+//   #/c/ID[/NUMBER]          a conversation, at a message. The number of a reply leads into its thread
+//   #/c/ID/t/ROOT[/NUMBER]   the thread of the message ROOT beside its conversation, at a reply
+//   #/to/NAME                a person, several with commas between them, or #room
+//   #/admin/SECTION
+
+/** @import { Conversation } from './conversations.js' */
+import { Composer } from './composer.js';
+import { askNow } from '../net/connection.js';
+import { findConversation, findPerson, joined, linkTo, renderList } from './conversations.js';
+import { $, fill, showError } from '../lib/dom.js';
+import { noteRoot } from './drafts.js';
+import { hideAdministration, showAdministration, threading } from './on_demand.js';
+import { headingOf, onPeople, personOf } from './people.js';
+import { address, beginVisit, goTo } from './places.js';
+import { emit, on, state, store, stored } from '../lib/state.js';
+import { Timeline } from './timeline.js';
+
+const CONVERSATION = /^#\/(?:c\/(\d{1,15})(?:\/t\/(\d{1,15}))?(?:\/(\d{1,15}))?|to\/(.{1,1024}))$/;
+
+const timeline = new Timeline();
+const composer = new Composer(timeline);
+/** @type {import('./keys.js').Panes} */
+export const panes = { timeline, composer, thread: null };
+
+// shown is what the last address has opened. visit is the one in which the conversation was opened, which a thread does not change.
+let shown = { address: '', id: 0, root: 0, visit: '' };
+let hasNothing = false; // the account has no conversation yet, so its first one opens by itself
+
+export const adminSection = () => state.me.admin && address().match(/^#\/admin\/(\w+)$/)?.[1];
+
+export const closeAdministration = () => goTo(shown.address || '#/');
+
+export async function route() {
+  const section = adminSection();
+  if (!section) return openConversation();
+  state.open = null;
+  shown.id = 0;
+  hideThread();
+  emit('opened');
+  $('app').classList.remove('menu');
+  renderList();
+  return showAdministration(section);
+}
+
+/** @param {string} name */
+function decoded(name) {
+  try {
+    return decodeURIComponent(name);
+  } catch {
+    return name; // no conversation has it, which the user is told
+  }
+}
+
+/** findRoot gives the root of a message that only its thread shows, or 0. @param {Conversation} c @param {number} seq */
+async function findRoot(c, seq) {
+  if (c.id === shown.id && timeline.held(seq)) return 0;
+  const reply = await askNow({ history: { conversation: c.id, after: seq - 1, limit: 1 } }).catch(() => null); // the timeline says what is wrong
+  const m = reply?.thread.messages.at(0);
+  return m?.seq === seq && m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0;
+}
+
+// find gives what the address names. If a thread's pane cannot be loaded, its conversation opens alone.
+async function find() {
+  const [, id, rootText, seqText, name] = address().match(CONVERSATION) ?? [];
+  const c = id ? await findConversation(Number(id)) : name ? await findPerson(decoded(name)) : undefined;
+  if (!c) return {};
+  const seq = Number(seqText) || undefined;
+  const root = Number(rootText) || (seq ? await findRoot(c, seq) : 0);
+  const loaded = root && await threading().catch(showError);
+  if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
+  const latest = joined().find((o) => o.id === c.id) ?? c; // a summary may have come meanwhile
+  return root && !loaded ? { c: latest } : { c: latest, root, seq };
+}
+
+async function openConversation() {
+  const { hash } = location;
+  const found = await find().catch((/** @type {Error} */ error) => error);
+  if (found instanceof Error && !state.online && !state.open) return; // the next connection opens the address
+  if (found instanceof Error) showError(found);
+  if (location.hash !== hash) return;
+  hideAdministration();
+  const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0, seq } = found instanceof Error ? {} : found;
+  hasNothing = !c;
+  if (c) return show(c, root, seq);
+  timeline.showHeading('Welcome to Parley', state.me.guest
+    ? `You are a guest here. A room appears as soon as a member adds you to it. Your account’s name is ${state.me.name}.`
+    : 'Find a room, or write to somebody.');
+}
+
+/**
+ * show leaves the conversation as it is while a thread of it opens or closes.
+ * @param {Conversation} c @param {number} root @param {number} [seq]
+ */
+async function show(c, root, seq) {
+  const isOpen = c.id > 0 && c.id === shown.id;
+  if (root && isOpen && !shown.root && !history.state?.visit) history.replaceState({ ...history.state, followsConversation: true }, '');
+  const visit = beginVisit(c, root, seq);
+  const stays = isOpen && (root > 0 || (shown.root > 0 && (!seq || visit === shown.visit)));
+  shown = { address: location.hash, id: c.id, root, visit: stays ? shown.visit : visit };
+  store('open', `${c.id}`);
+  $('app').classList.remove('menu');
+  state.open = c;
+  if (!root) hideThread();
+  renderTitle(c);
+  if (!stays) composer.show(c);
+  renderList();
+  state.thread = root;
+  if (root) noteRoot(timeline.held(root)); // without a connection, the thread's own timeline may not get it
+  const opening = [!stays && timeline.show(c, { seq: root ? undefined : seq, visit }), root && panes.thread?.show(c, root, seq, visit)];
+  emit('opened');
+  await Promise.all(opening);
+}
+
+// hideThread gives the focus back to the message from which the thread was opened.
+function hideThread() {
+  if (!state.thread) return;
+  state.thread = 0;
+  const { opener, hadFocus } = panes.thread?.hide() ?? {};
+  if (hadFocus && (opener || !composer.offerFocus())) timeline.select(opener);
+}
+
+// leaveThread does what Back does, if that leads to the conversation. So threads that were closed leave nothing to go back through.
+// The pane closes at once, as a second Escape must not go back again.
+function leaveThread() {
+  const { followsConversation, depth = 0 } = history.state ?? {};
+  hideThread();
+  emit('opened');
+  if (followsConversation) history.go(-1 - depth);
+  else location.replace(linkTo(shown.id));
+}
+
+/** @param {Conversation} c */
+function renderTitle(c) {
+  fill($('title'), headingOf(c));
+  const partner = c.partner ? personOf(c.name) : undefined;
+  fill($('topic'), c.topic || partner?.status || partner?.title);
+  $('details').hidden = c.gone;
+}
+
+onPeople(() => state.open && renderTitle(state.open));
+
+on('changed', (c) => {
+  if (hasNothing && c.member && !adminSection()) route();
+  if (c !== state.open) return;
+  shown.id = c.id; // its first message gives a conversation its id
+  renderTitle(c);
+});

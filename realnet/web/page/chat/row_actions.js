@@ -1,0 +1,121 @@
+// What the user can do with a message. A mouse and the keys get a bar of icons. A finger gets a sheet, as a bar would cover the text.
+
+/** @import { Row, TimelineAction } from './row.js' */
+import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
+import { renderBrief } from './attachments.js';
+import { button, closeDialog, dialog, el, fill, focusKeeper, icon, showError, theDialog } from '../lib/dom.js';
+import { erasing, loader } from './on_demand.js';
+import { labelOf } from './people.js';
+import { goTo } from './places.js';
+
+const PIN = 'M7 3h6M8 3v5l-3 4h10l-3-4V3M10 12v5';
+const BIN = 'M4 6h12M8 6V3h4v3M5.5 6l1 11h7l1-11';
+
+export const ACTIONS = {
+  react: { label: 'Add a reaction', lines: 'M17 10a7 7 0 1 1-7-7M7 12a3.5 3.5 0 0 0 6 0M7.5 8v.2M12 8v.2M16 2v4M14 4h4' },
+  thread: { label: 'Reply in thread', lines: 'M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4' },
+  reply: { label: 'Reply', lines: 'M8 4 3 9l5 5M3 9h8a6 6 0 0 1 6 6' },
+  pin: { label: 'Pin', lines: PIN },
+  unpin: { label: 'Unpin', lines: `${PIN}M3 3l14 14` },
+  markUnread: { label: 'Mark unread', lines: 'M3 5h14v10H3zM3 6l7 5 7-5' },
+  copyLink: { label: 'Copy link', lines: 'M8 12l4-4M9 6l2-2a3.5 3.5 0 0 1 5 5l-2 2M11 14l-2 2a3.5 3.5 0 0 1-5-5l2-2' },
+  edit: { label: 'Edit', lines: 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3' },
+  unsend: { label: 'Take back', lines: BIN },
+  report: { label: 'Report', lines: 'M5 17V3h10l-2 4 2 4H5' },
+  remove: { label: 'Remove', lines: BIN },
+};
+
+/** @typedef {keyof typeof ACTIONS} Action */
+
+const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)'); // as in activity.css
+const picker = loader('picker', () => import('../parts/picker/picker.js'));
+let hadKeyboard = false; // when the pointer went down
+
+// No browser tells of an on-screen keyboard, and a field keeps the focus when the user puts it away.
+const hasKeyboard = () => document.activeElement?.localName === 'textarea' && matchMedia('(pointer: coarse)').matches
+  && (visualViewport?.height ?? innerHeight) < 0.65 * screen.height;
+
+/** @param {Row} row @param {Action} action @param {(action: TimelineAction) => unknown} act */
+function perform(row, action, act) {
+  if (action === 'react') return pickReaction(row);
+  if (action === 'thread') return goTo(row.thread);
+  if (action === 'report' || action === 'remove') return erasing().then((loaded) => loaded[action](row));
+  return action === 'pin' || action === 'unpin' ? void pin(row, action === 'unpin').catch(showError) : act(action);
+}
+
+/** @param {Row} row */
+async function pickReaction(row) {
+  const from = document.activeElement?.getBoundingClientRect();
+  const refocus = focusKeeper();
+  const { showPicker } = await picker();
+  if (theDialog().open) return;
+  // The browser cannot return the focus: the bar is hidden by now, and the row may be a new one.
+  const isLost = () => !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
+  theDialog().addEventListener('close', () => isLost() && refocus(), { once: true });
+  showPicker(from, (emoji) => {
+    refocus();
+    react(row, emoji, false).catch(showError);
+  });
+}
+
+/** @param {string} emoji */
+const renderEmoji = (emoji) => el(isCustom(emoji) ? 'bdi.name' : 'span.emoji', emoji);
+
+/** toggle is a button that gives a reaction, or takes it away. @param {Row} row @param {string} emoji */
+function toggle(row, emoji) {
+  const mine = row.reactions.some((r) => r.mine && emojiKey(r.emoji) === emojiKey(emoji));
+  return el('button', { ariaPressed: `${mine}`, onclick: () => react(row, emoji, mine).catch(showError) }, renderEmoji(emoji));
+}
+
+/** @param {Row} row @param {number} n */
+const quickReactions = (row, n) => (row.actions.includes('react') ? recentEmoji().slice(0, n) : [])
+  .map((emoji) => Object.assign(toggle(row, emoji), { className: 'quiet quick', ariaLabel: `React with ${emoji}` }));
+
+/** @param {Action} action @param {() => unknown} run */
+const iconButton = (action, run) => Object.assign(button([icon(ACTIONS[action].lines), el('span.unseen', ACTIONS[action].label)], run, '.quiet'), { title: ACTIONS[action].label });
+
+/** @param {Row} row @param {string} id of the message's element */
+export function renderReactions(row, id) {
+  const mayReact = row.actions.includes('react') && !row.notice;
+  return row.reactions.length > 0 && el('div.reactions', row.reactions.map(({ emoji, n, who }) => {
+    const node = Object.assign(toggle(row, emoji), { id: `${id}-${emojiKey(emoji)}`, className: 'roving', title: `${who} reacted with ${emoji}` });
+    if (!mayReact) Object.assign(node, { ariaDisabled: 'true', onclick: null });
+    node.append(` ${n} `, el('span.who', who));
+    return node;
+  }), mayReact && Object.assign(iconButton('react', () => pickReaction(row)), { className: 'add', tabIndex: -1 }));
+}
+
+/** offerActions draws the bar only when it is first needed. @param {HTMLElement} message @param {Row} row @param {(action: TimelineAction) => unknown} act */
+export function offerActions(message, row, act) {
+  const bar = message.appendChild(el('div.actions'));
+  const draw = () => bar.firstChild || fill(bar, quickReactions(row, 3).map((node) => Object.assign(node, { tabIndex: -1 })),
+    row.actions.map((action) => iconButton(action, () => perform(row, action, act))));
+  message.addEventListener('focusin', draw);
+  message.onpointerenter = draw;
+  message.onpointerdown = () => { hadKeyboard = hasKeyboard(); };
+  message.onclick = (event) => { // the tap that puts a keyboard away does nothing else
+    const isControl = /** @type {Element} */ (event.target).closest('a, button, .avatar');
+    if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && row.actions.length > 0) showSheet(row, act);
+  };
+}
+
+/** @param {Row} row @param {(action: TimelineAction) => unknown} act */
+function showSheet(row, act) {
+  const run = (/** @type {Action} */ action) => () => {
+    closeDialog();
+    return perform(row, action, act);
+  };
+  dialog(labelOf(row.name), el('div.sheet', el('p.quote', row.absent || renderBrief(row)),
+    row.actions.includes('react') && el('div.quicks', quickReactions(row, 5).map((node) => {
+      node.addEventListener('click', closeDialog);
+      return node;
+    }), iconButton('react', run('react'))),
+    row.actions.filter((action) => action !== 'react').map((action) => button([icon(ACTIONS[action].lines), ACTIONS[action].label], run(action), `.quiet.${action}`)),
+    row.reactions.length > 0 && el('ul', { ariaLabel: 'Reactions' }, row.reactions.map(({ emoji, who }) => el('li', renderEmoji(emoji), el('span', who))))));
+}
+
+// A tap beside a sheet closes it.
+theDialog().addEventListener('click', ({ target, clientX: x, clientY: y }) => {
+  const { left, right, top, bottom } = theDialog().getBoundingClientRect();
+  if (target === theDialog() && theDialog().querySelector('.sheet') && (x < left || x > right || y < top || y > bottom)) closeDialog();
+});

@@ -1,0 +1,67 @@
+// A span is what the page knows of a range of numbers in a conversation. A room leaves out the replies in threads, and a thread has
+// nothing else. So the numbers of its messages have gaps, and only from and to tell whether anything is missing.
+
+/** @import { Conversation, Message } from './conversations.js' */
+import { takeActivity } from './activity.js';
+import { ask } from '../net/connection.js';
+import { threadMessages } from './conversations.js';
+import { knowsLevel7 } from '../lib/state.js';
+
+/**
+ * @typedef {object} Span
+ * @property {Message[]} messages all that are shown of the numbers from…to, in order
+ * @property {number} from
+ * @property {number} to
+ * @property {Message} [root] of a thread, if the user may read it. It is among messages only if from reaches back to it
+ */
+/** @typedef {{after?: number, before?: number, latest?: boolean, limit: number}} Range */
+
+export const WINDOW = 300; // the most messages that a span holds
+
+/** rootOf gives the number of the message in whose thread m is a reply, or 0. @param {Received.Message} m */
+export const rootOf = (m) => (m.placement === 'PLACEMENT_THREAD' || m.placement === 'PLACEMENT_BOTH' ? m.replyTo : 0);
+
+/** isShownIn says whether m belongs to the thread of root, or with root 0 to the conversation itself. @param {number} root @param {Message} m */
+export const isShownIn = (root, m) => (root ? m.seq === root || rootOf(m) === root : m.placement !== 'PLACEMENT_THREAD');
+
+/** firstOf is the lowest number that the user can see in a conversation, or in a thread. @param {Conversation} c @param {number} root */
+export const firstOf = (c, root) => Math.max(c.first, root);
+
+/** @param {number} from @returns {Span} */
+export const emptySpan = (from) => ({ messages: [], from, to: from - 1 });
+
+/** @param {Conversation} c @param {number} root @param {Range} range @returns {Promise<Span>} */
+export async function fetchSpan(c, root, range) {
+  const knowsThreads = knowsLevel7();
+  const { thread } = await ask({ history: { conversation: c.id, ...range, ...(root ? { root } : knowsThreads && { withoutReplies: true }) } });
+  if (knowsThreads !== knowsLevel7()) return fetchSpan(c, root, range); // a server of another version has answered
+  const all = threadMessages(thread);
+  for (const m of all) takeActivity(m, true);
+  const page = all.filter((m) => m.seq !== root);
+  const more = page.length > 0 && (!knowsThreads || thread.more);
+  const isForward = range.after !== undefined;
+  const from = isForward ? Number(range.after) + 1 : more ? page[0].seq : firstOf(c, root);
+  const to = isForward && more ? page[page.length - 1].seq : Math.min(thread.last, (range.before ?? Infinity) - 1);
+  return { ...within({ messages: all, from, to }, from, to), root: all.find((m) => m.seq === root) };
+}
+
+/** within cuts a span down. @param {Span} span @param {number} from @param {number} to @returns {Span} */
+export function within(span, from, to) {
+  [from, to] = [Math.max(from, span.from), Math.min(to, span.to)];
+  return { ...span, from, to: Math.max(to, from - 1), messages: span.messages.filter((m) => m.seq >= from && m.seq <= to) };
+}
+
+/**
+ * join adds a page that touches or overlaps the span. Any other would leave a gap. Of too many messages, the far end goes.
+ * @param {Span} span @param {Span} page @returns {Span}
+ */
+export function join(span, page) {
+  if (page.from > span.to + 1 || page.to < span.from - 1) return span;
+  const messages = [...new Map([...span.messages, ...page.messages].map((m) => [m.seq, m])).values()].sort((a, b) => a.seq - b.seq);
+  const all = { messages, from: Math.min(span.from, page.from), to: Math.max(span.to, page.to), root: page.root ?? span.root };
+  if (messages.length <= WINDOW) return all;
+  return page.from < span.from ? within(all, 0, messages[WINDOW - 1].seq) : within(all, messages[messages.length - WINDOW].seq, Infinity);
+}
+
+/** spanOf is what a pushed message tells a conversation, or its thread root. @param {number} root @param {Message} m @returns {Span} */
+export const spanOf = (root, m) => ({ messages: isShownIn(root, m) ? [m] : [], from: m.seq, to: m.seq });

@@ -1,0 +1,601 @@
+// The messages of a conversation, or of one of its threads. A timeline holds a span of them, and moves it as the user scrolls.
+
+/** @import { Conversation, Message } from './conversations.js' */
+/** @import { Place } from './places.js' */
+/** @import { TimelineAction } from './row.js' */
+/** @import { Range, Span } from './span.js' */
+/** @import { EventPush, IsErased } from '../lib/state.js' */
+import { activityOf, onActivity } from './activity.js';
+import { summaryOf } from './attachments.js';
+import { cache, cached } from './cache.js';
+import { ask } from '../net/connection.js';
+import { NO_CONVERSATION, findConversation, isNewsOf, keptFor, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
+import { copyLink } from './copy_link.js';
+import { confirm, el, fill, reconcile, speak, theDialog, toast } from '../lib/dom.js';
+import { hiddenMentions, markSeen } from './hidden_mentions.js';
+import { labelOf, onPeople, titleOf } from './people.js';
+import { goTo, keepPlace, linkToThread, placeFor } from './places.js';
+import { describeRow, isEditable, isMine, renderRow } from './row.js';
+import { aboutMessage, run, runNow } from '../net/sender.js';
+import { emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
+import { hasErasure, isRoom, on, sleep, state } from '../lib/state.js';
+import { renderPlain } from './text.js';
+import { View } from './view.js';
+
+const PAGE = 50;
+const BEFORE = 15; // of a page, so many messages stand before the one at which it opens
+const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
+const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
+
+let timelines = 0;
+
+// A Timeline lives as long as the page. Its owner puts element into the document, and calls show for each conversation.
+export class Timeline {
+  #beginning = el('div.beginning');
+  #list = el('ol.messages');
+  #scroller = el('section.scroller', { tabIndex: 0 }, this.#beginning, this.#list);
+  #latest = el('button.latest', { hidden: true, onclick: () => this.showLatest() }, 'Jump to latest');
+  element = el('div.timeline', this.#scroller, this.#latest);
+
+  /** @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void} | null} where the user writes; a Composer sets it */
+  composer = null;
+  onrender = () => {};
+
+  #idPrefix = timelines++ ? `m${timelines}-` : 'm'; // another timeline may show the same messages
+  #conversation = NO_CONVERSATION;
+  #root = 0; // the number of the message whose thread it shows; 0: it shows the conversation itself
+  #mark = { read: 0, unread: 0 }; // as it was at the last change
+  #view = new View();
+  #visit = ''; // the entry of the tab's history that shows the conversation
+  #size = { width: 0, height: 0 }; // of the scroller, when it was last laid out
+  #restPx = 0;
+  #changeTimer = 0;
+  #willRender = false;
+
+  constructor(label = 'Messages') {
+    this.#scroller.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
+    if (timelines === 1) this.#scroller.id = 'scroller';
+    on('push', (push, live) => this.#pushed(push, live));
+    on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
+    on('reconnected', () => this.#refresh());
+    on('erased', (isErased, accounts) => accounts && this.#blank(isErased));
+    on('offline', () => this.#openFromCache());
+    on('opened', () => this.#cameBack()); // a thread may have covered it
+    onActivity((id, seq) => id === this.#conversation.id && this.#activityChanged(seq));
+    onPeople(() => this.#renderSoon());
+    on('upgraded', () => this.#renderSoon());
+    this.#list.onfullscreenchange = () => this.#renderSoon();
+    on('seen', () => this.#root || this.#markRead());
+    this.#scroller.onscroll = () => this.#scrolled();
+    this.#scroller.onkeydown = (event) => this.#keyPressed(event);
+    const observer = new ResizeObserver(() => this.#resized());
+    for (const node of [this.#scroller, this.#list]) observer.observe(node);
+    document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
+    document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
+    addEventListener('focus', () => this.#cameBack());
+    addEventListener('pagehide', () => this.#keepPlace());
+    setInterval(() => this.#poll(), 5000);
+  }
+
+  /**
+   * show opens c, or the thread of its message root, at the message seq; Infinity is the end. Without seq it opens where the user stopped
+   * reading, or where new messages begin. A visit that the user comes back to opens where it was left.
+   * @param {Conversation} c @param {{root?: number, seq?: number, visit?: string}} where
+   */
+  show(c, { root = 0, seq, visit = '' } = {}) {
+    const again = visit === this.#visit; // a link to where the user is already
+    this.#keepPlace();
+    this.#visit = visit;
+    return this.#open(c, seq, placeFor(c, root, seq, again ? '' : visit), root);
+  }
+
+  /** @param {Conversation} c @param {number} [seq] @param {Place | null} [place] if it is given, seq does not count */
+  async #open(c, seq, place, root = this.#root) {
+    cache(this.#conversation, this.#root, this.#view.span, this.#view.place?.seq ?? Infinity);
+    [this.#conversation, this.#root] = [c, root];
+    const v = this.#view = new View();
+    if (place !== undefined) seq = undefined;
+    v.opening = { seq, place };
+    fill(this.#list);
+    fill(this.#beginning);
+    this.#offerLatest();
+    const known = cached(c, root);
+    const wanted = this.#wanted();
+    if (c.gone || !c.id || (known && covers(known, wanted === Infinity ? c.last : wanted))) {
+      this.#present(known ?? emptySpan(c.first));
+      return this.#refresh();
+    }
+    if (!state.online) this.#openFromCache();
+    let span = v.opening && await this.#fetchAround(wanted);
+    if (span && this.#view === v && this.#wanted() < Math.min(wanted, span.from)) span = await this.#fetchAround(this.#wanted()); // a thread's mark comes with its page
+    if (span && this.#view === v && v.opening) this.#present(span);
+  }
+
+  // wanted is the number at which the view is to open.
+  #wanted() {
+    const { seq, place } = this.#view.opening ?? {};
+    const { read, unread } = this.#currentMark();
+    return Math.max(this.#first(), place?.seq ?? seq ?? (unread ? read + 1 : Infinity));
+  }
+
+  /** @param {number} seq */
+  async #fetchAround(seq) {
+    if (seq > this.#conversation.last - PAGE / 2) return this.#fetch({ latest: true, limit: PAGE });
+    const [before, rest] = await Promise.all([
+      seq > this.#first() && this.#fetch({ before: seq, limit: BEFORE }), this.#fetch({ after: seq - 1, limit: PAGE - BEFORE })]);
+    return before && rest ? join(before, rest) : rest;
+  }
+
+  // openFromCache shows what the page has, if a conversation is being opened and the connection is away.
+  #openFromCache() {
+    const c = this.#conversation;
+    if (!this.#view.opening || !c.id) return;
+    const known = cached(c, this.#root);
+    if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
+    this.#view.waited = true;
+    this.showHeading('No connection', `The messages of ${this.#root ? 'this thread' : titleOf(c)} appear when it is back. You can write meanwhile.`);
+  }
+
+  /** present shows the first messages of a view. @param {Span} span */
+  #present(span) {
+    const v = this.#view;
+    const { seq, place } = v.opening ?? {};
+    this.#mark = this.#currentMark();
+    if (this.#mark.unread) v.readUpTo = this.#mark.read;
+    v.opening = null;
+    v.loading = false;
+    v.span = span;
+    this.#merge(span);
+    if (place && this.held(place.seq)?.time === place.time) this.#goTo(place);
+    else if (place && state.online) return void this.#open(this.#conversation); // after a restore, another message may have the number
+    else this.#center(seq);
+    v.place = this.#currentPlace();
+    this.#scrolled();
+  }
+
+  /** center goes to the message seq, or else to where new messages begin. @param {number} [seq] */
+  #center(seq) {
+    const node = this.#nodeOf(seq);
+    const center = seq ? node : this.#list.querySelector('.new');
+    if (center) center.scrollIntoView({ block: 'center' });
+    else this.#followEnd();
+    if (!this.#view.waited) node?.focus({ preventScroll: true });
+    if (node || !seq || seq === Infinity) return;
+    toast(state.online ? 'That message does not exist, was erased, or is from before you joined.' : 'That message cannot be loaded without a connection.');
+  }
+
+  /** @param {Place} place */
+  #goTo({ seq, bottomPx }) {
+    this.#scrollBy((this.#bottomOf(seq) ?? bottomPx) - bottomPx);
+  }
+
+  /** A browser scrolls by whole pixels. The rest is kept, so that it does not add up. @param {number} px */
+  #scrollBy(px) {
+    const top = this.#scroller.scrollTop + px;
+    this.#scroller.scrollTop = top;
+    this.#restPx = (top - this.#scroller.scrollTop) % 1;
+  }
+
+  #keepPlace() {
+    if (this.#conversation.id && !this.#view.opening) keepPlace(this.#conversation, this.#root, this.#visit, this.#view.atEnd ? null : this.#view.place);
+  }
+
+  showLatest() {
+    const v = this.#view;
+    v.atEnd = true;
+    v.endTop = 0;
+    v.keepUnread = false;
+    v.readUpTo = Infinity;
+    if (this.#conversation.last - v.span.to > 5 || v.opening) this.#open(this.#conversation, Infinity);
+    else this.#render();
+  }
+
+  /** showHeading writes above the messages. @param {string} title @param {string} text */
+  showHeading(title, text) {
+    fill(this.#beginning, el('h2', title), el('p', text));
+  }
+
+  // lastEditable is the user's last message. A span far from the end does not have it.
+  lastEditable() {
+    return this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined;
+  }
+
+  /** held gives a message that is in the list, or the root of its thread. @param {number} seq */
+  held(seq) {
+    const v = this.#view;
+    return v.span.messages.find((m) => m.seq === seq) ?? (v.span.root?.seq === seq ? v.newest(v.span.root) : undefined);
+  }
+
+  /** select gives a message the focus, or else the list. @param {number} [seq] */
+  select(seq) {
+    (this.#nodeOf(seq) ?? this.#scroller).focus({ preventScroll: true });
+  }
+
+  // isInSight is false while a thread or the phone's list covers the messages.
+  isInSight = () => this.#scroller.clientHeight > 0 && getComputedStyle(this.#scroller).visibility === 'visible';
+
+  #first = () => firstOf(this.#conversation, this.#root);
+  #hasEnd = () => this.#view.span.to >= this.#conversation.last;
+  #below = () => this.#scroller.scrollHeight - this.#scroller.scrollTop - this.#scroller.clientHeight;
+  #activity = () => activityOf({ conversation: this.#conversation.id, seq: this.#root });
+
+  // currentMark counts only what this timeline shows. A thread has a mark for those who follow it.
+  #currentMark() {
+    const c = this.#conversation;
+    const { read, unread } = this.#root ? this.#activity() : { read: c.read, unread: unreadIn(c) };
+    return { read, unread };
+  }
+
+  /** @param {number | undefined} seq */
+  #nodeOf = (seq) => document.getElementById(this.#idPrefix + seq);
+
+  /** bottomOf is how far a message's lower edge is from the top of the list. @param {number} seq */
+  #bottomOf(seq) {
+    const node = this.#nodeOf(seq);
+    return node && node.getBoundingClientRect().bottom - this.#scroller.getBoundingClientRect().top;
+  }
+
+  // isConnected waits for a connection, but only as long as the view is shown.
+  async #isConnected() {
+    const v = this.#view;
+    const { id, gone } = this.#conversation;
+    while (id && !state.online && this.#view === v) await sleep(100);
+    return id > 0 && !gone && this.#view === v;
+  }
+
+  /** @param {Range} range */
+  async #fetch(range) {
+    return await this.#isConnected() ? fetchSpan(this.#conversation, this.#root, range) : null;
+  }
+
+  /** @param {Span} page */
+  #merge(page) {
+    const v = this.#view;
+    const span = join(v.span, page);
+    v.span = { ...span, messages: v.fold(span.messages.map((m) => v.newest(m))), root: span.root && v.newest(span.root) };
+    this.#render();
+  }
+
+  // extend fetches what the user is about to see, and what is missing by the numbers.
+  async #extend() {
+    const v = this.#view;
+    const { from, to } = v.span;
+    if (v.loading || this.#conversation.gone) return;
+    let range;
+    if (!this.#hasEnd() && this.#below() < AHEAD_PX) range = { after: to };
+    else if (from > this.#first() && this.#scroller.scrollTop < AHEAD_PX) range = { before: from };
+    if (!range || !this.#scroller.clientHeight) return;
+    v.loading = true;
+    const page = await this.#fetch({ ...range, limit: STEP }).finally(() => { v.loading = false; });
+    if (this.#view !== v || !page || page.to < page.from) return;
+    if (range.after !== undefined && page.messages.length > 5) v.atEnd = false; // they would scroll by unseen
+    this.#merge(page);
+    this.#extend();
+  }
+
+  // refresh fetches the span again: edits, reactions and replies may have been missed.
+  async #refresh() {
+    const v = this.#view;
+    if (!state.online) return; // it runs again with the next connection
+    v.quotes.clear();
+    for (let after = v.span.from - 1; this.#view === v && after < v.span.to;) {
+      const page = await this.#reread({ after, limit: PAGE });
+      after = page && page.to > after ? page.to : Infinity;
+    }
+  }
+
+  /** reread replaces the messages that are held with those of a new page. @param {Range} range */
+  async #reread(range) {
+    const v = this.#view;
+    const page = await this.#fetch(range);
+    if (page && this.#view === v) this.#merge(within(page, v.span.from, v.span.to));
+    return page;
+  }
+
+  // render keeps what the user is reading where it is.
+  #render() {
+    const v = this.#view;
+    if (v.opening || this.#list.contains(document.fullscreenElement)) return; // a video would leave the full screen with its row
+    if (this.#hasLeftEnd()) v.atEnd = false; // the event of that scrolling is still to come
+    const anchor = this.#lastVisible();
+    const position = () => this.#nodeOf(anchor?.seq)?.getBoundingClientRect().bottom ?? NaN;
+    const before = position();
+    reconcile(this.#list, this.#describeRows(), (row) => JSON.stringify(row), (row) => (typeof row === 'string'
+      ? el('li', el('p.line.replies-begin', row)) : renderRow(row, this.#idPrefix + row.seq, (action) => this.#act(action, row.seq))));
+    this.#renderBeginning();
+    this.onrender();
+    const moved = position() - before;
+    if (v.atEnd) this.#followEnd();
+    else if (moved) this.#scrollBy(moved + this.#restPx);
+    this.#offerLatest();
+    this.#markRead();
+  }
+
+  // renderSoon draws once for all the changes that one frame of the socket brings.
+  #renderSoon() {
+    if (this.#willRender) return;
+    this.#willRender = true;
+    queueMicrotask(() => {
+      this.#willRender = false;
+      this.#render();
+    });
+  }
+
+  // describeRows has a text for the line between a thread's root and its replies.
+  #describeRows() {
+    const { readUpTo, span: { messages, from } } = this.#view;
+    const root = this.#root;
+    const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && !isMine(m));
+    return messages.flatMap((m, i) => {
+      const row = describeRow(this.#conversation, m, { previous: messages[i - 1], quoted: this.#quotedBy(m), isNew: m === firstNew, inThread: root,
+        several: this.#view.runs.has(m.seq) });
+      if (m.seq !== root) return [row];
+      const replies = Math.max(this.#activity().replies, messages.length - 1);
+      return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
+    });
+  }
+
+  /** @param {Message} reply */
+  #quotedBy(reply) {
+    const v = this.#view;
+    const seq = reply.replyTo;
+    if (!seq || !reply.body || (this.#root && rootOf(reply))) return undefined;
+    const quoted = this.held(seq) ?? v.quotes.get(seq);
+    if (!quoted && !v.quotes.has(seq) && seq >= this.#conversation.first) this.#fetchQuoted(seq);
+    return quoted && v.newest(quoted);
+  }
+
+  /** fetchQuoted also finds a message that this timeline leaves out. @param {number} seq */
+  async #fetchQuoted(seq) {
+    const v = this.#view;
+    v.quotes.set(seq, undefined);
+    if (!await this.#isConnected()) return;
+    const [m] = threadMessages((await ask({ history: { conversation: this.#conversation.id, after: seq - 1, limit: 1 } })).thread);
+    if (m?.seq === seq) v.quotes.set(seq, m);
+    if (this.#view === v) this.#render();
+  }
+
+  #renderBeginning() {
+    const c = this.#conversation;
+    if (this.#view.span.from > this.#first() || c.gone || this.#root >= c.first) return fill(this.#beginning);
+    const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
+    if (c.erased >= (this.#root || c.first - 1 || 1)) return this.showHeading(this.#root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept);
+    if (this.#root) return this.showHeading('This thread began before you joined', 'You see only the replies that were written since.');
+    let text = isRoom(c) ? 'This is the beginning of the room.' : 'This is the beginning of your conversation.';
+    if (c.last === 0) text = 'Nothing has been said here yet. Say hello!';
+    if (c.sharedHistory) text = 'This room is private. Its members can read all of it, also those who join later.';
+    if (c.first > 1) text = 'This room is private. You see what was said since you joined.';
+    this.showHeading(isRoom(c) ? `Welcome to ${titleOf(c)}` : titleOf(c), `${text} ${kept}`.trim());
+  }
+
+  /** @param {TimelineAction} action @param {number} seq */
+  #act(action, seq) {
+    const m = this.held(seq);
+    if (!m) return;
+    if (action === 'markUnread') return this.#markUnread(m);
+    if (action === 'copyLink') return copyLink(this.#root ? linkToThread(m.conversation, this.#root, seq) : linkTo(m.conversation, seq));
+    if (action !== 'unsend') return this.composer?.compose(action, m);
+    confirm('Take this message back?', `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
+      'Take back', () => runNow({ unsend: { in: { id: m.conversation }, seq } }, null, aboutMessage(m)));
+  }
+
+  #lastVisible() {
+    const { bottom } = this.#scroller.getBoundingClientRect();
+    return this.#view.span.messages.findLast((m) => (this.#nodeOf(m.seq)?.getBoundingClientRect().top ?? bottom) < bottom);
+  }
+
+  /** @returns {Place | null} the first message that is on the screen */
+  #currentPlace() {
+    const { messages } = this.#view.span;
+    let [low, high] = [0, messages.length - 1];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#bottomOf(messages[middle].seq) ?? 0) > 0) high = middle;
+      else low = middle + 1;
+    }
+    const m = messages.at(low);
+    return m ? { seq: m.seq, time: m.time, bottomPx: this.#bottomOf(m.seq) ?? 0 } : null;
+  }
+
+  // isLooking is false while another window has the focus, and while something covers the messages.
+  #isLooking = () => !document.hidden && document.hasFocus() && !theDialog().open && this.isInSight();
+
+  // markRead moves the account's mark to what is on the screen. Each move is a log entry, so it waits for scrolling to go on.
+  async #markRead() {
+    const v = this.#view;
+    if (v.marking || !(this.#root || this.#conversation.unread)) return;
+    v.marking = true;
+    await sleep(400);
+    const c = this.#conversation;
+    const [hidden] = this.#root ? [] : await hiddenMentions(c);
+    const isReading = this.#view === v && !v.keepUnread && this.#isLooking() && state.online && this.#conversation.member;
+    const moved = isReading && await (this.#root ? this.#readThread() : this.#readConversation(hidden ? hidden.m.seq - 1 : c.last))?.catch(() => false);
+    v.marking = false;
+    if ((moved || c !== this.#conversation) && this.#view === v) this.#markRead();
+  }
+
+  #readThread() {
+    const [first, last] = [this.#currentPlace(), this.#lastVisible()];
+    if (!first || !last) return undefined;
+    markSeen(this.#view.span.messages.filter((m) => m.seq >= first.seq && m.seq <= last.seq));
+    const { read, unread } = this.#currentMark();
+    if (!unread || last.seq <= read) return undefined;
+    return run({ markThread: { in: { id: this.#conversation.id }, root: this.#root, seq: last.seq } }, null, aboutMessage(last));
+  }
+
+  /**
+   * A conversation's mark also passes the replies behind the last message in sight: their threads have marks of their own.
+   * @param {number} limit it goes no further
+   */
+  #readConversation(limit) {
+    const { messages, to } = this.#view.span;
+    const m = this.#lastVisible();
+    const next = messages.find((other) => other.seq > (m?.seq ?? 0));
+    const seq = Math.min(next ? next.seq - 1 : to, limit);
+    if (seq <= this.#conversation.read) return undefined;
+    return run({ markRead: { in: { id: this.#conversation.id }, seq } }, null, aboutMessage(m?.seq === seq ? m : state));
+  }
+
+  /** @param {Message} m */
+  #markUnread(m) {
+    this.#view.keepUnread = true;
+    this.#view.readUpTo = m.seq - 1;
+    this.#render();
+    return run({ markRead: { in: { id: m.conversation }, seq: m.seq - 1, back: true } });
+  }
+
+  #followEnd() {
+    this.#scroller.scrollTop = this.#scroller.scrollHeight;
+    this.#reachedEnd();
+  }
+
+  #reachedEnd() {
+    this.#view.atEnd = true;
+    this.#view.endTop = this.#scroller.scrollTop;
+  }
+
+  #offerLatest() {
+    const v = this.#view;
+    const isNear = this.#hasEnd() && this.#below() < (this.#mark.unread ? 30 : 200);
+    this.#latest.hidden = v.atEnd || v.span.messages.length === 0 || isNear;
+  }
+
+  // resized keeps the end in sight when a draft, a pending text, a banner or a keyboard takes room, and the place when lines break anew.
+  #resized() {
+    const v = this.#view;
+    const was = this.#size;
+    this.#size = { width: this.#scroller.clientWidth, height: this.#scroller.clientHeight };
+    if (!this.#size.height) return;
+    if (v.atEnd) this.#followEnd();
+    else if (v.place && this.#size.width !== was.width) this.#goTo(v.place);
+    if (was.height) this.#scrolled();
+    else this.#cameBack();
+  }
+
+  #isLaidOut() {
+    const { clientWidth, clientHeight } = this.#scroller;
+    return clientHeight > 0 && clientHeight === this.#size.height && clientWidth === this.#size.width;
+  }
+
+  // Only the user's scrolling up leaves the end. A new size scrolls too, and its event comes before resized is called.
+  #hasLeftEnd = () => this.#isLaidOut() && this.#below() >= 30 && this.#scroller.scrollTop < this.#view.endTop;
+
+  #scrolled() {
+    const v = this.#view;
+    if (v.opening || !this.#isLaidOut()) return;
+    if (this.#below() < 30 && this.#hasEnd()) this.#reachedEnd();
+    else if (this.#hasLeftEnd()) v.atEnd = false;
+    v.place = this.#currentPlace();
+    this.#offerLatest();
+    this.#extend();
+    this.#markRead();
+  }
+
+  /** @param {EventPush} push @param {boolean} live */
+  #pushed(push, live) {
+    const v = this.#view;
+    const { kind, conversation } = push.event;
+    if (conversation !== this.#conversation.id) return;
+    if (kind === 'EVENT_KIND_CATCH_UP') this.#refresh();
+    const m = pushedMessage(push);
+    if (!m) return;
+    if (kind === 'EVENT_KIND_EDIT') {
+      v.edits.set(m.seq, v.newest(m));
+      return this.#merge(v.span);
+    }
+    const isShown = isShownIn(this.#root, m);
+    if (live && isShown && !isMine(m) && !(this.#root && isShownIn(0, m))) speak(`${labelOf(m.name)}: ${renderPlain(summaryOf(m)).textContent}`);
+    if (v.opening || m.seq !== v.span.to + 1) return;
+    if (!isShown) v.span = { ...v.span, to: m.seq };
+    else if (v.atEnd) this.#merge(spanOf(this.#root, m));
+  }
+
+  /** @param {number} seq */
+  #activityChanged(seq) {
+    if (seq === this.#root) this.#markChanged();
+    if (this.held(seq)) this.#renderSoon();
+  }
+
+  #markChanged() {
+    const v = this.#view;
+    const was = this.#mark;
+    const { read, unread } = this.#mark = this.#currentMark();
+    if (v.opening) return;
+    if (read < was.read && !this.#root) v.keepUnread = true; // on another device
+    if (unread && !was.unread && (!this.#isLooking() || !v.atEnd || unread > 1 || v.keepUnread)) v.readUpTo = read;
+    if (unread > was.unread && !this.#isLooking()) v.missed = true;
+  }
+
+  /** blank is for erased accounts, whose messages get no events. @param {IsErased} isErased */
+  #blank(isErased) {
+    const v = this.#view;
+    if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place); // an older answer may wait
+    for (const m of [...v.span.messages, ...v.edits.values(), v.span.root]) {
+      if (m && isErased(m)) v.edits.set(m.seq, { ...m, body: '', files: [], authorErased: true, edited: m.edited + 1 }); // until refresh has it
+    }
+    v.quotes.clear();
+    this.#merge(v.span);
+    return this.#refresh();
+  }
+
+  /** @param {Conversation} c */
+  #changed(c) {
+    const v = this.#view;
+    const was = this.#conversation;
+    const hasExpired = c.first > was.first && c.first === c.erased + 1; // the user goes on reading
+    if (c.first !== was.first && !hasExpired) return this.#open(c); // a private room was left or joined again, or shares its history
+    this.#conversation = c;
+    if (hasExpired) {
+      if (v.opening) return this.#open(c, v.opening.seq, v.opening.place);
+      v.span = { ...within(v.span, c.first, Infinity), root: this.#root < c.first ? undefined : v.span.root };
+      for (const map of [v.edits, v.quotes]) for (const seq of map.keys()) if (seq < c.first) map.delete(seq);
+      this.#renderSoon();
+    }
+    this.#markChanged();
+    if (this.#changeTimer) return;
+    this.#changeTimer = setTimeout(() => { // the feed usually brings the message first
+      this.#changeTimer = 0;
+      if (!this.#view.loading) this.#render();
+      this.#extend();
+    }, 50);
+  }
+
+  /** @param {KeyboardEvent} event */
+  #keyPressed(event) {
+    const { key } = event;
+    if (key === 'Escape') this.composer?.focus();
+    if (event.defaultPrevented || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
+    const target = /** @type {Element} */ (event.target);
+    const { messages } = this.#view.span;
+    const i = messages.findIndex((m) => `${m.seq}` === target.closest('article')?.dataset.seq);
+    const step = { ArrowUp: -1, ArrowDown: 1 }[key];
+    if (step) this.#nodeOf((i < 0 ? this.#lastVisible() : messages[i + step])?.seq)?.focus();
+    else if (key === 'ArrowRight' && target.matches('article') && !this.#root && !messages[i].notice) {
+      goTo(linkToThread(this.#conversation.id, rootOf(messages[i]) || messages[i].seq));
+    } else return;
+    event.preventDefault();
+  }
+
+  // Who comes back goes on where they stopped reading. If that is still on the screen, nothing moves under the pointer.
+  #cameBack() {
+    const v = this.#view;
+    if (!this.#isLooking()) return this.#scrolled();
+    const { read, unread } = this.#mark;
+    const firstNew = read + 1 >= v.span.from && v.span.messages.find((m) => m.seq > read);
+    const scrolledBy = v.missed && v.atEnd && unread > 0 && !v.keepUnread && (!firstNew || (this.#bottomOf(firstNew.seq) ?? 0) <= 0);
+    v.missed = false;
+    if (scrolledBy) this.#open(this.#conversation);
+    else this.#scrolled();
+  }
+
+  // A room that one has not joined sends no events, and no activity.
+  #poll() {
+    const c = this.#conversation;
+    if (!c.id || c.member || c.gone || !state.online || document.hidden) return;
+    const m = this.#lastVisible();
+    Promise.all([this.#root || findConversation(c.id), m && this.#reread({ before: m.seq + 1, limit: STEP })]).catch(() => {});
+  }
+}
+
+/** @param {Span} span @param {number} seq */
+const covers = (span, seq) => span.from <= seq && seq <= span.to;

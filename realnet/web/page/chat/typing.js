@@ -1,0 +1,68 @@
+// Who is typing. That never enters the log and may be lost, so it does not go through the outbox.
+
+import { call, send } from '../net/connection.js';
+import { pushedMessage } from './conversations.js';
+import { el, fill } from '../lib/dom.js';
+import { nameOf } from './people.js';
+import { knowsLevel7, on, state } from '../lib/state.js';
+
+const EVERY_MS = 3000; // replica.TypingEvery
+
+/** @type {Map<HTMLElement, string>} the line under each composer, and the place that it writes to */
+const lines = new Map();
+/** @type {Map<string, {place: string, name: string, timer: number}>} by place and account */
+const typists = new Map();
+let told = { place: '', at: 0 };
+
+/** @param {number} conversation @param {number} root */
+const placeOf = (conversation, root) => `${conversation}/${root}`;
+
+function render() {
+  for (const [line, place] of lines) {
+    const names = [...typists.values()].filter((t) => t.place === place).map((t) => t.name);
+    const who = names.length > 2 ? 'Several people' : names.map((name, i) => [i > 0 && ' and ', el('b', nameOf(name))]);
+    fill(line, names.length > 0 && [who, names.length > 1 ? ' are typing…' : ' is typing…']);
+  }
+}
+
+/** @param {string} key */
+function forget(key) {
+  clearTimeout(typists.get(key)?.timer);
+  if (typists.delete(key)) render();
+}
+
+on('composing', (line, c, root) => {
+  if (lines.get(line) === placeOf(c.id, root)) return;
+  lines.set(line, placeOf(c.id, root));
+  render();
+  tellScreen();
+});
+
+// The server sends typists only of the conversations in sight, and lets the reactions of others wait for the next frame.
+function tellScreen() {
+  if (state.online) send({ screen: { conversations: document.hidden ? [] : [...lines.values()].map((place) => parseInt(place)) } });
+}
+on('online', tellScreen);
+document.addEventListener('visibilitychange', tellScreen);
+
+on('typed', (c, root) => {
+  const [place, at] = [placeOf(c.id, root), performance.now()];
+  if (!c.id || !state.online || !knowsLevel7() || (told.place === place && at - told.at < EVERY_MS)) return;
+  told = { place, at };
+  call({ typing: { in: { id: c.id }, root } });
+});
+
+on('typist', ({ conversation, root, uid, name }) => {
+  const place = placeOf(conversation, root);
+  const key = `${place} ${uid}`;
+  clearTimeout(typists.get(key)?.timer);
+  typists.set(key, { place, name, timer: setTimeout(forget, 2 * EVERY_MS, key) });
+  render();
+});
+
+on('push', (push) => {
+  const m = push.event.kind === 'EVENT_KIND_MESSAGE' && pushedMessage(push);
+  if (!m) return;
+  if (m.author === state.me.uid) told.place = ''; // the next text is announced at once
+  for (const root of [0, m.replyTo]) forget(`${placeOf(m.conversation, root)} ${m.author}`);
+});

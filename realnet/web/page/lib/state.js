@@ -1,0 +1,130 @@
+// What all parts of the page share, and the events by which they hear of each other.
+
+/** @import { Conversation } from '../chat/conversations.js' */
+
+/** @typedef {Required<Received.ServerHello>} Hello */
+/** @typedef {Received.Push & {event: Received.Event}} EventPush */
+/** @typedef {(m: {conversation: number, seq: number, author?: number}) => boolean} IsErased */
+
+export const state = {
+  me: /** @type {Received.Identity} */ ({}), // main.js sets me and hello before it starts the other parts
+  hello: /** @type {Hello} */ ({}),
+  device: '',
+  index: 0, // the highest position in the log that a server has named …
+  check: 0, // … and its check of the log up to there
+  firstIndex: 0, // that position when the page was first online
+  connection: '', // names the socket
+  url: '', // under which others open the page
+  online: false, // the feed is attached
+  /** @type {Conversation | null} the one that the address names; its id is 0 until something is said in it */
+  open: null,
+  thread: 0, // the root of the thread that is open in it
+  takesBackAlways: false, // the setting take-back; parts/erasure/erasure.js asks for it
+};
+
+/**
+ * @typedef {object} Events what listeners get
+ * @property {[]} online the feed is attached, and anything may have been missed before
+ * @property {[why: string]} offline
+ * @property {[code: string, by?: string]} ended the device is signed out
+ * @property {[]} wentBack the cluster lacks something that this tab has shown
+ * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while the page was away
+ * @property {[summary: Received.Summary, index: number]} summary a server tells how a conversation stands
+ * @property {[c: Conversation]} changed the page has taken a new summary of c
+ * @property {[]} listed the summaries are fresh: at the start, and after a time offline
+ * @property {[]} reconnected the same, while a conversation is open
+ * @property {[box: Box]} outbox
+ * @property {[change: Received.ActivityChange]} activity of a message. Changes made while the page was offline are not pushed
+ * @property {[typist: Received.Typist]} typist somebody else is typing
+ * @property {[line: HTMLElement, c: Conversation, root: number]} composing the composer above line now writes to c, or to its thread root
+ * @property {[c: Conversation, root: number]} typed the user has changed the text of a new message
+ * @property {[replies: Received.Message[]]} seen the user has seen these replies in threads for the first time
+ * @property {[]} counted the list of conversations was drawn anew
+ * @property {[]} notifyChanged the settings for notifications, or the device's subscription, are others now
+ * @property {[]} upgraded another feature level is in force
+ * @property {[]} erasing a server has erased something in bulk, or a retention has changed. parts/erasure/erasure.js asks what
+ * @property {[isErased: IsErased, accounts: boolean]} erased whoever has copies of these messages drops them. accounts: reactions have gone too
+ * @property {[]} opened state.open or state.thread names another conversation or thread
+ */
+
+/** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
+const listeners = {
+  online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [],
+  activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
+};
+
+/** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
+export const on = (event, listener) => listeners[event].push(listener);
+
+/** @type {<E extends keyof Events>(event: E, ...values: Events[E]) => void} */
+export const emit = (event, ...values) => listeners[event].forEach((listener) => listener(...values));
+
+// accountKey keeps apart what the browser stores for different accounts.
+export const accountKey = () => `${state.me.uid}:${state.me.name}`;
+
+/**
+ * stored and store are for drafts and preferences.
+ * @param {string} name
+ */
+export const stored = (name) => localStorage.getItem(`${accountKey()}/${name}`) ?? '';
+
+/** @param {string} name @param {string} value */
+export const store = (name, value) => write(localStorage, name, value);
+
+/**
+ * remembered and remember are for what belongs to one tab, and outlasts a reload.
+ * @param {string} name
+ */
+export const remembered = (name) => sessionStorage.getItem(`${accountKey()}/${name}`) ?? '';
+
+/** @param {string} name @param {string} value */
+export const remember = (name, value) => write(sessionStorage, name, value);
+
+let signedOut = false; // nothing more is written, so that a page that closes leaves nothing behind
+
+/** @param {Storage} storage @param {string} name @param {string} value */
+function write(storage, name, value) {
+  if (signedOut) return;
+  if (value) storage.setItem(`${accountKey()}/${name}`, value);
+  else storage.removeItem(`${accountKey()}/${name}`);
+}
+
+/** @param {Storage} storage @param {string} prefix */
+function forget(storage, prefix) {
+  signedOut = true;
+  for (const key of Object.keys(storage)) if (key.startsWith(`${accountKey()}/${prefix}`)) storage.removeItem(key);
+}
+
+// forgetDrafts is for signing out. Only the choices about notifications stay.
+export function forgetDrafts() {
+  for (const prefix of ['draft ', 'target ']) forget(localStorage, prefix);
+  forget(sessionStorage, '');
+}
+
+on('ended', () => forget(sessionStorage, ''));
+
+// A tab that slept while another account signed in has not heard of the end of the last one.
+on('online', () => {
+  for (const key of Object.keys(sessionStorage)) if (/^\d+:/.test(key) && !key.startsWith(`${accountKey()}/`)) sessionStorage.removeItem(key);
+});
+
+/** @param {{name: string}} conversation */
+export const isRoom = (conversation) => conversation.name.startsWith('#');
+
+/** isGroup goes by the name, which lists the members. No other name has a comma. @param {{name: string}} conversation */
+export const isGroup = (conversation) => conversation.name.includes(',');
+
+// knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles, groups, threads, typing.
+export const knowsLevel7 = () => state.hello.level >= 7;
+
+// hasBroadcasts says whether @channel, @here and quoted replies mention anybody. It is not enough that the server knows their level.
+export const hasBroadcasts = () => state.hello.levelInForce >= 7;
+
+// hasErasure says whether the cluster erases, and so offers reports, removals and retention.
+export const hasErasure = hasBroadcasts;
+
+/** @returns {Anchor} a position in the log that has all which this tab has shown */
+export const position = () => ({ epoch: state.hello.epoch, index: state.index, check: state.check });
+
+/** @type {(ms: number) => Promise<void>} */
+export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));

@@ -1,0 +1,357 @@
+// The WebSocket and its feed. After any trouble it begins anew, at the server that failover.js chooses.
+
+/** @import { Watch } from './failover.js' */
+/** @import { EventPush, Hello } from '../lib/state.js' */
+import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
+import { Refusal, explain } from './refusals.js';
+import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
+import { emit, knowsLevel7, sleep, state } from '../lib/state.js';
+import { base64, utf8 } from '../chat/text.js';
+
+export { isSignedOut };
+export { request } from './servers.js';
+
+/** @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[], address: string}>} Frame package web adds the last three */
+
+/**
+ * @typedef {object} Answers the field of a reply that answers each query
+ * @property {'thread'} history
+ * @property {'page'} list
+ * @property {'accounts'} listAccounts
+ * @property {'actions'} listActions
+ * @property {'rooms'} listAllRooms
+ * @property {'page'} listBlocked
+ * @property {'listing'} listConversations
+ * @property {'devices'} listDevices
+ * @property {'erased'} listErased
+ * @property {'hooks'} listHooks
+ * @property {'invites'} listInvites
+ * @property {'listing'} listMembers
+ * @property {'found'} listMessages
+ * @property {'people'} listPeople
+ * @property {'reports'} listReports
+ * @property {'listing'} listRooms
+ * @property {'settings'} listSettings
+ * @property {'preview'} previewErasure
+ * @property {'found'} search
+ * @property {'notify'} showNotify
+ * @property {'identity'} whoami
+ */
+/** @template {keyof Answers} Q @typedef {Received.Reply & Required<Pick<Received.Reply, Answers[Q]>>} AnswerTo */
+
+const ANSWER_MS = 20000;
+// so long askNow repeats a query that a server cannot answer yet
+const ACTION_MS = 3000;
+// Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
+const ACK_MS = 7000;
+const ACK_EVENTS = 32;
+// A hidden page that has lost its socket comes back within this time, so that those which people look at come first.
+const HIDDEN_RETURN_MS = 4000;
+// the id of a whoami that only asks whether the server is of use
+const PROBE = 0;
+const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
+const OLDER = /** @type {Received.Reply} */ ({ class: 'CLASS_NOT_APPLIED', code: 'E_OLDER_SERVER', why: 'Threads work once this server is upgraded.' });
+const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
+// The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
+export const LEVEL = 7;
+// The page acts on these events. It skips and acknowledges all others, also those of later versions.
+/** @type {Received.EventKind[]} */
+const EVENTS = ['EVENT_KIND_MESSAGE', 'EVENT_KIND_UNDELIVERABLE', 'EVENT_KIND_CATCH_UP', 'EVENT_KIND_EDIT', 'EVENT_KIND_REMOVED'];
+/** @type {{[why in Received.Why]?: string}} */
+const ENDINGS = {
+  WHY_TAKEN_OVER: 'E_FENCED',
+  WHY_FENCED: 'E_FENCED',
+  WHY_LOGGED_OUT: 'E_NO_SESSION',
+  WHY_ACCOUNT_DELETED: 'E_NO_SESSION',
+  WHY_DEVICE_CLOSED: 'E_NO_SESSION',
+};
+
+/** @type {WebSocket | null} */
+let socket = null;
+let over = false; // the device is signed out
+let failures = 0;
+let timer = 0; // with a socket: watches it; without: connects
+/** @type {Watch | null} of the socket, or of the last one */
+let watch = null;
+/** @type {AbortController | null} the search for a server that is under way */
+let search = null;
+// the last server was silent or of no use, so the others are asked first
+let leaving = false;
+let own = ''; // the address of the socket's server alone. The socket may lead there through a name that all share
+let lastID = 0;
+// the last event, the last one that was acknowledged, and the position at which the feed was attached
+let feed = { n: 0, acked: 0, since: 0 };
+/** @type {Map<number, {since: number, answer(reply: Received.Reply): void}>} the open calls by id, oldest first */
+const calls = new Map();
+
+// connect opens a socket to the server that has last answered a search.
+export function connect() {
+  const { address, tripMs } = chosenServer();
+  const mine = newWatch(performance.now(), tripMs, watch);
+  watch = mine;
+  own = address;
+  leaving = true; // until the feed is attached
+  socket = new WebSocket(`${address.replace('http', 'ws')}/api/socket?device=${state.device}`);
+  state.connection = crypto.randomUUID();
+  socket.onopen = () => {
+    opened(mine, performance.now());
+    endSearch();
+    attach();
+  };
+  socket.onmessage = (event) => {
+    heard(mine, performance.now());
+    endSearch();
+    receive(JSON.parse(event.data));
+    keepWatch();
+  };
+  socket.onclose = () => {
+    const worked = state.online;
+    drop();
+    const delayMs = 50 + (document.hidden ? HIDDEN_RETURN_MS : 100) * Math.random();
+    if (worked) after(delayMs, () => over || search || socket || (takeStandby(own) ? connect() : reconnect()));
+  };
+  keepWatch();
+}
+
+/** @param {number} ms @param {() => unknown} action */
+function after(ms, action) {
+  clearTimeout(timer);
+  timer = setTimeout(action, ms);
+}
+
+// keepWatch sets the timer for the socket's next check.
+function keepWatch() {
+  if (!socket || !watch) return;
+  const [oldest] = calls.values();
+  after(watchDue(watch, { busySince: oldest?.since ?? Infinity, visible: !document.hidden }) - performance.now(), checkSocket);
+}
+
+function checkSocket() {
+  const step = watch && watchStep(watch, performance.now());
+  if (step === 'probe') send({ calls: [{ whoami: {}, id: PROBE }] });
+  if (step === 'search') reconnect();
+  if (step === 'leave') abandon(NO_ANSWER);
+  keepWatch();
+}
+
+// reconnect first asks who is signed in: a script cannot see why a WebSocket is refused. A suspected socket stays open meanwhile.
+async function reconnect() {
+  if (search || over) return;
+  search = new AbortController();
+  const { signal } = search;
+  const found = await findServer(leaving || Boolean(socket), signal);
+  if (signal.aborted) return;
+  search = null;
+  if (!found) return socket ? undefined : drop(NO_ANSWER);
+  const { answer: session, ready, trusted } = found;
+  if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : explain('E_UNAVAILABLE'));
+  else if (isSignedOut(session.code)) end(session.code, session.why);
+  else if (session.code || !ready) drop(explain(session.code || 'E_UNAVAILABLE', session));
+  else if (session.device !== state.device) location.reload();
+  else {
+    if (socket) drop(NO_ANSWER);
+    connect();
+  }
+}
+
+function endSearch() {
+  search?.abort();
+  search = null;
+}
+
+function drop(why = 'The connection is lost.') {
+  if (socket) {
+    socket.onopen = socket.onmessage = socket.onclose = null;
+    socket.close();
+  }
+  socket = null;
+  state.online = false;
+  for (const { answer } of calls.values()) answer(LOST);
+  if (over) return;
+  after(Math.min(100 * 2 ** failures++, 2000) * (0.5 + Math.random()), reconnect);
+  emit('offline', why);
+}
+
+/**
+ * abandon is drop for a server that would probably fail again.
+ * @param {string} why
+ */
+function abandon(why) {
+  leaving = true;
+  drop(why);
+}
+
+/** @param {string} code @param {string} [by] */
+function end(code, by) {
+  over = true;
+  endSearch();
+  drop();
+  emit('ended', code, by);
+}
+
+// check is for a page that wakes up: its socket may be dead without having closed.
+export function check() {
+  if (!socket) reconnect();
+  else if (watch?.phase === 'well') checkSocket();
+}
+
+async function attach() {
+  const { connection } = state;
+  const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
+  if (!socket || state.connection !== connection) return;
+  if (who.code === 'E_OTHER_HISTORY' && who.epoch === state.hello.epoch) return emit('wentBack');
+  if (who.code || !who.identity) return drop(who.why || explain(who.code));
+  state.me = who.identity;
+  send({ attaches: [{ sub: 1, fromCursor: true, epoch: who.epoch, index: who.index, rooms: true, reads: true, live: true, level: LEVEL }] });
+}
+
+/**
+ * send writes protobuf's JSON form. Servers count braces to bound a frame, so those in strings are escaped.
+ * @param {Sent.ClientFrame} frame
+ */
+export function send(frame) {
+  const text = JSON.stringify(frame, (key, value) => {
+    if (typeof value !== 'string') return value;
+    return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.replace(/\p{Surrogate}/gu, '\ufffd'); // servers refuse half a pair
+  });
+  socket?.send(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (string) => string.replaceAll('{', '\\u007b')));
+}
+
+/** @param {Frame} frame */
+function receive({ error, hello, servers, address, attached = [], pushes = [], replies = [], closings = [] }) {
+  if (error) return drop(`The connection has ended: ${error}.`);
+  if (hello && hello.epoch !== state.hello.epoch) {
+    if (Outbox.supersedes(hello.epoch, state.hello, Date.now())) return location.reload(); // nothing on the screen can be relied on
+    return drop('This server is from before the cluster was restored.');
+  }
+  const was = state.hello;
+  if (hello) state.hello = hello;
+  if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
+  if (servers) learnServers(servers);
+  own = address || own;
+  for (const { index, check } of [...attached, ...pushes, ...replies]) {
+    if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
+  }
+  for (const a of attached) {
+    feed = { n: a.after, acked: a.after, since: a.index };
+    failures = 0;
+    leaving = false;
+    state.online = true;
+    state.firstIndex ||= state.index;
+    emit('online');
+  }
+  takePushes(pushes);
+  for (const reply of replies) {
+    if (reply.id !== PROBE) calls.get(reply.id)?.answer(reply);
+    else if (watch && !probeAnswered(watch, performance.now(), reply.code, calls.size > 0)) abandon(explain('E_UNAVAILABLE'));
+  }
+  for (const c of closings) {
+    const code = ENDINGS[c.why];
+    if (code) end(code, c.by);
+    else drop(c.why === 'WHY_NO_SESSION' ? undefined : c.by || explain('E_UNAVAILABLE')); // reconnect finds out more
+  }
+}
+
+/** @param {Received.Push[]} pushes */
+function takePushes(pushes) {
+  const settled = feed.n === feed.acked;
+  // So many events may wait. Rooms stop at half of the queue, and a server of 0.2 does not say how long that is.
+  let mayWait = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
+  /** @type {Map<number, number>} */
+  const marks = new Map();
+  for (const push of pushes) {
+    if (push.read) emit('summary', push.read, push.index);
+    if (push.activity) emit('activity', push.activity);
+    if (push.notifyChanged) emit('notifyChanged');
+    if (push.erased || push.event?.kind === 'EVENT_KIND_ERASED') emit('erasing');
+    if (push.typist) emit('typist', push.typist);
+    if (!push.event) continue; // only events have numbers to acknowledge
+    const { n, kind, index, conversation, to } = push.event;
+    if (n !== ++feed.n) return drop('The server has skipped an event.');
+    if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
+    if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
+    if (!push.room || !push.message) mayWait = 0; // an author waits for the mark, or a notice would be shown again after a reload
+    if (marks.size === 100) acknowledge(marks); // more do not fit into a frame
+  }
+  if (feed.n - feed.acked > mayWait) acknowledge(marks);
+  else if (settled && feed.n > feed.acked) setTimeout(() => acknowledge(), ACK_MS * (1 + Math.random())); // not all members at once
+}
+
+/** @param {Map<number, number>} marks how far the page has each direct conversation; it is emptied */
+function acknowledge(marks = new Map()) {
+  if (!state.online || feed.acked === feed.n) return;
+  feed.acked = feed.n;
+  send({ acks: [{ sub: 1, n: feed.n, marks: [...marks].map(([conversation, seq]) => ({ conversation, seq })) }] });
+  marks.clear();
+}
+addEventListener('pagehide', () => acknowledge());
+
+/**
+ * call makes one attempt, and always gives a reply.
+ * @param {Sent.Call} fields @returns {Promise<Received.Reply>}
+ */
+export function call(fields) {
+  if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
+  if (!knowsLevel7() && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER); // version 0.2 would ignore these
+  return new Promise((resolve) => {
+    const id = ++lastID;
+    const late = setTimeout(abandon, ANSWER_MS, NO_ANSWER);
+    /** @param {Received.Reply} reply */
+    function answer(reply) {
+      clearTimeout(late);
+      calls.delete(id);
+      resolve(reply);
+    }
+    calls.set(id, { since: performance.now(), answer });
+    send({ calls: [{ ...fields, id }] });
+    keepWatch();
+  });
+}
+
+/**
+ * ask repeats a query until it is answered, however long the connection is away.
+ * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
+ */
+export const ask = (query) => repeat(query, () => true);
+
+/**
+ * askNow is for what the user has just asked for: a late answer would come as a surprise. While the page is offline, it throws a
+ * Refusal of E_OFFLINE at once.
+ * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
+ */
+export function askNow(query) {
+  if (!state.online) return Promise.reject(new Refusal('E_OFFLINE'));
+  const until = performance.now() + ACTION_MS;
+  return repeat(query, () => state.online && performance.now() < until);
+}
+
+/** @type {Map<string, Promise<boolean>>} the answers of hasSurvived. They stay true to the end, as a restore or a rollback loads the page anew */
+const survivors = new Map();
+
+/**
+ * hasSurvived says whether the cluster still has its log up to a position. If not, the ids and numbers that the page knew there may
+ * have gone to other conversations and messages.
+ * @param {Anchor} at
+ */
+export async function hasSurvived(at) {
+  if (at.epoch !== state.hello.epoch) return Outbox.survived(at, state.hello);
+  const query = { whoami: {}, epoch: at.epoch, anchor: at.index, check: at.check };
+  const key = JSON.stringify(at);
+  const answer = survivors.get(key) ?? ask(/** @type {{whoami: {}}} */ (query)).then(() => true, (/** @type {Refusal} */ error) => {
+    if (error.code === 'E_OTHER_HISTORY') return false;
+    survivors.delete(key);
+    throw error;
+  });
+  survivors.set(key, answer);
+  return answer;
+}
+
+/** @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @param {() => boolean} goOn @returns {Promise<AnswerTo<Q>>} */
+async function repeat(query, goOn) {
+  for (;;) {
+    const reply = state.online ? await call(/** @type {Sent.Call} */ (query)) : LOST;
+    if (!reply.code) return /** @type {AnswerTo<Q>} */ (reply);
+    if (!TEMPORARY.includes(reply.code) || !goOn()) throw new Refusal(reply.code, reply);
+    await sleep(reply.afterMs || 250);
+  }
+}

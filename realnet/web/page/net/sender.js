@@ -1,0 +1,171 @@
+// The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
+
+import { call } from './connection.js';
+import { Refusal } from './refusals.js';
+import { accountKey, emit, on, position, state } from '../lib/state.js';
+
+const tabs = new BroadcastChannel('outbox');
+/** @typedef {Pick<Sent.Call, 'password' | 'newPassword'>} Passwords */
+/** @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>} this tab's commands, by line */
+const waiting = new Map();
+/** @type {Promise<IDBDatabase> | null} */
+let database = null;
+let timer = 0;
+
+function session() {
+  const { device, connection, index, check, hello: { epoch, ancestors } } = state;
+  return { device, connection, index, check, epoch, ancestors };
+}
+
+/** @returns {Promise<IDBDatabase>} */
+function openDatabase() {
+  return new Promise((resolve, reject) => {
+    const opening = indexedDB.open('parley');
+    opening.onupgradeneeded = () => opening.result.createObjectStore('outbox');
+    opening.onerror = () => reject(opening.error);
+    opening.onsuccess = () => {
+      const db = opening.result;
+      db.onclose = db.onversionchange = () => { // the storage is being cleared
+        db.close();
+        database = null;
+      };
+      resolve(db);
+    };
+  });
+}
+
+/** @template T @param {IDBDatabase} db @param {(box: Box) => T} change @returns {Promise<{box: Box, result: T}>} */
+function commit(db, change) {
+  return new Promise((resolve, reject) => {
+    const transaction = db.transaction('outbox', 'readwrite', { durability: 'strict' });
+    const boxes = transaction.objectStore('outbox');
+    transaction.onabort = () => reject(transaction.error);
+    /** @type {IDBRequest<string | undefined>} */
+    const reading = boxes.get(accountKey());
+    reading.onsuccess = () => {
+      const before = reading.result;
+      /** @type {Box} */
+      const box = { ...Outbox.empty(), ...JSON.parse(before ?? '{}') }; // a box of version 0.2 has fewer fields
+      if (!box.device) Outbox.connected(box, session(), Date.now());
+      const result = change(box);
+      const after = JSON.stringify(box);
+      if (after !== before) boxes.put(after, accountKey());
+      transaction.oncomplete = () => resolve({ box, result });
+    };
+  });
+}
+
+/**
+ * transact changes the stored box, and returns once that is on the disk.
+ * @template T @param {(box: Box) => T} change
+ */
+async function transact(change) {
+  try {
+    const done = await commit(await (database ??= openDatabase()), change);
+    emit('outbox', done.box);
+    return done;
+  } catch (error) {
+    database = null;
+    throw new Error(`This browser cannot store what you send: ${/** @type {Error | null} */ (error)?.message}`);
+  }
+}
+
+/**
+ * update is transact for changes that may settle lines, or give any tab something to send.
+ * @param {(box: Box) => Settled[] | void} change
+ */
+export async function update(change) {
+  const { result: settled = [] } = await transact(change);
+  tabs.postMessage(settled);
+  heard(settled);
+}
+
+/** @param {Settled[]} settled */
+function heard(settled) {
+  for (const { id, code, reply } of settled) {
+    if (code) waiting.get(id)?.reject(new Refusal(code, reply));
+    else if (reply) waiting.get(id)?.resolve(reply);
+    waiting.delete(id);
+  }
+  pump();
+}
+
+// pump sends what is due. Every tab does, so nothing depends on the one that wrote a line.
+async function pump() {
+  clearTimeout(timer);
+  timer = setTimeout(pump, 5000); // should the storage fail
+  const { box, result: sent } = await transact((b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()]));
+  clearTimeout(timer);
+  if (state.online && Outbox.hasWork(box, session())) timer = setTimeout(pump, Outbox.wait(box, Date.now()) || 1000);
+  if (box.device !== state.device) location.reload(); // another tab has signed in anew
+  if (!sent) return;
+  const reply = await call({ ...sent.call, ...(!sent.call.void && waiting.get(sent.id)?.passwords) });
+  await update((b) => Outbox.answer(b, sent, reply, Date.now()));
+}
+
+export function startSender() {
+  const connected = () => update((box) => Outbox.connected(box, session(), Date.now()));
+  tabs.onmessage = (event) => heard(event.data);
+  on('online', connected);
+  on('wentBack', () => setNotice('E_WENT_BACK').finally(() => location.reload())); // nothing on the screen can be relied on
+  return connected();
+}
+
+/**
+ * aboutMessage goes with a command that names a message by its number. See Outbox.add.
+ * @param {{index: number}} message @param {Command} [instead]
+ */
+export const aboutMessage = ({ index }, instead) => ({ epoch: state.hello.epoch, index, instead });
+
+/** @param {NewLine} line */
+function add(line) {
+  return update((box) => {
+    if (line.about) Outbox.rely(box, session());
+    return Outbox.add(box, line, Date.now());
+  });
+}
+
+/**
+ * post stores a command with the user's text. The list of pending texts shows what becomes of it.
+ * @param {Omit<NewLine, 'id'>} line
+ */
+export const post = (line) => add({ ...line, id: crypto.randomUUID(), at: position() });
+
+/**
+ * run gives a command's reply, or throws its Refusal.
+ * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about] @returns {Promise<Received.Reply>}
+ */
+export function run(command, passwords, about) {
+  return new Promise((resolve, reject) => {
+    const id = crypto.randomUUID();
+    waiting.set(id, { resolve, reject, passwords });
+    add({ id, command, secret: Boolean(passwords), about }).catch(reject);
+  });
+}
+
+/**
+ * runNow is run for a dialog that waits for the reply. While the page is offline, it throws a Refusal at once.
+ * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
+ */
+export const runNow = (command, passwords, about) => (state.online ? run(command, passwords, about) : Promise.reject(new Refusal('E_OFFLINE')));
+
+/** @param {string} id */
+export const cancel = (id) => update((box) => Outbox.cancel(box, id));
+/** @param {string} id */
+export const discard = (id) => update((box) => Outbox.discard(box, id));
+/** @param {string} id */
+export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
+/** @param {string} id @param {string} name */
+export const rename = (id, name) => update((box) => Outbox.rename(box, id, name));
+/** @param {string} code */
+export const setNotice = (code) => update((box) => { box.notice = code; });
+
+// forgetOutbox also deletes the files that parts/upload/store.js keeps. It waits for that, because the page is left next.
+export async function forgetOutbox() {
+  await new Promise((done) => Object.assign(indexedDB.deleteDatabase(accountKey()), { onsuccess: done, onerror: done, onblocked: done }));
+  return transact((box) => Object.assign(box, Outbox.empty()));
+}
+
+/** textsIn sorts the failed ones, as a rollback takes back the last one first. @param {Box} box */
+export const textsIn = (box) => [...box.failed.map(Outbox.asResent).sort((a, b) => a.added - b.added), ...box.lines.filter((line) => line.text), ...box.held];
+export const unsentTexts = async () => (await transact(textsIn)).result;

@@ -1,0 +1,247 @@
+// The I/O around the search in failover.js: HTTP requests to a server that works, and a cookie for each server's name.
+
+/** @import { Found, Memory, Search } from './failover.js' */
+/** @import { Hello } from '../lib/state.js' */
+import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, standby, toAsk } from './failover.js';
+import { sleep } from '../lib/state.js';
+
+/**
+ * @typedef {object} SignIn what a server says of the cluster and of the cookie that it gets
+ * @property {string} code empty: identity is signed in
+ * @property {string} why
+ * @property {Hello} hello
+ * @property {string} url
+ * @property {string} device
+ * @property {Received.Identity} identity
+ * @property {boolean} [ready]
+ * @property {string[]} [servers]
+ */
+
+/**
+ * @typedef {object} Routes the answers to HTTP requests. repeated: another server may have carried the request out before
+ * @property {{GET: SignIn, POST: Received.Reply & {device?: string, repeated?: boolean}, DELETE: {}}} session
+ * @property {{GET: import('../parts/admin/cluster.js').Cluster | Received.Reply}} cluster
+ * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters
+ * @property {{POST: {matches?: [number, number][][]}}} matches
+ */
+
+export const NO_ANSWER = 'The server does not answer.';
+const REQUEST_MS = 45000;
+const SLOW_MS = 1200; // a request that takes so long makes the page check its server
+const COOKIE_MS = 8000;
+
+const home = location.origin;
+let current = { address: home, tripMs: 0 }; // the result of the last search
+let cookieWork = new AbortController();
+/** @type {Memory | null} what the storage did not take */
+let unstored = null;
+
+/** @returns {Memory} */
+function recall() {
+  const blank = { servers: [], device: '', outdated: [] };
+  try {
+    return unstored ?? { ...blank, ...JSON.parse(localStorage.getItem('servers') ?? '{}') };
+  } catch {
+    return blank;
+  }
+}
+
+/** @param {(memory: Memory) => void} change */
+function remember(change) {
+  const memory = { ...recall() };
+  change(memory);
+  try {
+    localStorage.setItem('servers', JSON.stringify(memory));
+    unstored = null;
+  } catch {
+    unstored = memory;
+  }
+}
+
+/**
+ * fetchJSON gives null unless a server answers. Refusals are answers, too.
+ * @param {string} method @param {string} url @param {AbortSignal} signal @param {number} withinMs @param {object} [body]
+ */
+async function fetchJSON(method, url, signal, withinMs, body) {
+  const stop = new AbortController();
+  const abort = () => stop.abort();
+  const late = setTimeout(abort, withinMs);
+  signal.addEventListener('abort', abort);
+  try {
+    signal.throwIfAborted();
+    // With the cache, a browser holds a request back while an earlier one for the same URL hangs.
+    return await (await fetch(url, { method, body: JSON.stringify(body), credentials: 'include', cache: 'no-store', signal: stop.signal })).json();
+  } catch {
+    return null;
+  } finally {
+    clearTimeout(late);
+    signal.removeEventListener('abort', abort);
+  }
+}
+
+/** @param {Search<SignIn>} search @param {AbortSignal} [signal] @returns {Promise<Found<SignIn> | null>} */
+async function runSearch(search, signal) {
+  const over = new AbortController();
+  let wake = () => {};
+  for (let now = search.began; now < searchEnd(search) && !signal?.aborted; now = performance.now()) {
+    for (const address of toAsk(search, now)) {
+      fetchJSON('GET', `${address}/api/session`, over.signal, REQUEST_MS).then((answer) => {
+        answered(search, address, answer?.hello ? answer : null, now, performance.now()); // a proxy's error may be JSON, too
+        wake();
+      });
+    }
+    await new Promise((resolve) => {
+      wake = () => resolve(null);
+      setTimeout(wake, searchDue(search) - now);
+    });
+  }
+  over.abort();
+  return signal?.aborted ? null : search.best;
+}
+
+/**
+ * findServer gives the best server that answers, and sends later requests there.
+ * @param {boolean} leaving the current server is suspected @param {AbortSignal} [signal] @returns {Promise<Found<SignIn> | null>}
+ */
+export async function findServer(leaving, signal) {
+  const before = recall();
+  const found = await runSearch(newSearch(before, home, current.address, leaving, performance.now()), signal);
+  if (!found) return null;
+  if (recall().device !== before.device) return findServer(leaving, signal); // the answer may be from before another tab signed in
+  current = found;
+  remember((memory) => learn(memory, home, found));
+  if (!recall().device || (found.trusted && !found.answer.code)) updateCookies();
+  return found;
+}
+
+/**
+ * learnServers takes the list that a server sends on the socket.
+ * @param {string[]} servers
+ */
+export function learnServers(servers) {
+  if (servers.join() === recall().servers.join()) return;
+  remember((memory) => { memory.servers = servers; });
+  updateCookies();
+}
+
+/**
+ * updateCookies gives each host the cookie of the device, or removes the cookie if nobody is signed in. It goes on until all have
+ * answered. The promise is for the first attempt.
+ */
+function updateCookies() {
+  cookieWork.abort();
+  cookieWork = new AbortController();
+  const { signal } = cookieWork;
+  const { device, servers, outdated } = recall();
+  const wanted = (/** @type {string} */ host) => (device ? host !== hostOf(current.address) : outdated.includes(host));
+  let left = [...new Set([home, ...servers])].filter((address) => wanted(hostOf(address)));
+
+  /** @param {string} address */
+  function done(address) {
+    left = left.filter((other) => hostOf(other) !== hostOf(address));
+    remember((memory) => { memory.outdated = memory.outdated.filter((host) => host !== hostOf(address) || memory.device !== device); });
+  }
+
+  async function attempt(pauseMs = 1000) {
+    if (left.length === 0 || signal.aborted || recall().device !== device) return;
+    const update = device ? await cookieSetter(device, signal) : (/** @type {string} */ address) => fetchJSON('DELETE', `${address}/api/session`, signal, COOKIE_MS);
+    await Promise.all(left.map(async (address) => await update(address) && done(address)));
+    setTimeout(attempt, pauseMs, Math.min(2 * pauseMs, 15000));
+  }
+  return attempt();
+}
+
+/**
+ * cookieSetter gets tickets from the current server. The function that it gives passes them on: see tickets.go.
+ * @param {string} device @param {AbortSignal} signal
+ */
+async function cookieSetter(device, signal) {
+  /** @type {{address: string, ticket: string}[]} */
+  const all = (await fetchJSON('POST', `${current.address}/api/tickets?device=${device}`, signal, COOKIE_MS))?.tickets ?? [];
+  return async (/** @type {string} */ address) => {
+    const tickets = all.filter((ticket) => address === home || address === ticket.address);
+    return tickets.length > 0 && (await fetchJSON('POST', `${address}/api/cookie`, signal, COOKIE_MS, { tickets }))?.device === device;
+  };
+}
+
+/**
+ * exchange makes one attempt at the current server. It gives null if that fails, or if another server has to take over.
+ * @param {string} method @param {string} path @param {object} [body]
+ */
+async function exchange(method, path, body) {
+  const { address, tripMs } = current;
+  const over = new AbortController();
+  async function check() {
+    for (await sleep(SLOW_MS); !over.signal.aborted && recall().servers.length > 1; await sleep(SLOW_MS)) {
+      if ((await fetchJSON('GET', `${address}/api/session`, over.signal, SLOW_MS + 4 * tripMs))?.ready) continue;
+      const found = await findServer(true, over.signal);
+      if (found?.ready && found.address !== address) over.abort();
+    }
+  }
+  check();
+  const answer = await fetchJSON(method, address + path, over.signal, REQUEST_MS, body);
+  over.abort();
+  return answer;
+}
+
+async function needServer(leaving = false) {
+  const found = await findServer(leaving);
+  if (!found) throw new Error(NO_ANSWER);
+  return found;
+}
+
+// whoIsSignedIn hides a cookie that is outdated.
+async function whoIsSignedIn() {
+  const { answer, ready, trusted } = await needServer();
+  return trusted ? answer : { ...answer, code: ready || !recall().device ? 'E_NO_SESSION' : 'E_UNAVAILABLE' };
+}
+
+// signOut does not wait for a server that hangs. Its cookie is removed when the page next reaches it.
+async function signOut() {
+  await needServer();
+  remember((memory) => setDevice(memory, home, '', ''));
+  await Promise.race([updateCookies(), sleep(SLOW_MS + 4 * current.tripMs)]);
+  return {};
+}
+
+/** @param {object} [body] */
+async function signIn(body) {
+  await needServer();
+  cookieWork.abort();
+  const { answer, address, repeated } = await exchangeTwice('POST', '/api/session', body);
+  if (answer.class === 'CLASS_APPLIED') remember((memory) => setDevice(memory, home, address, answer.device ?? ''));
+  return { ...answer, repeated };
+}
+
+/** @param {string} method @param {string} path @param {object} [body] */
+async function exchangeTwice(method, path, body) {
+  for (const repeated of [false, true]) {
+    const { address } = current;
+    const answer = await exchange(method, path, body);
+    if (answer) return { answer, address, repeated };
+    if (!repeated && current.address === address) await needServer(true);
+  }
+  throw new Error(NO_ANSWER);
+}
+
+/**
+ * request is for the few things that are HTTP. Refusals are answers, too.
+ * @template {keyof Routes} R @template {keyof Routes[R] & string} M
+ * @param {M} method @param {`/api/${R}`} path @param {Sent.Call | {words: string, texts?: string[], now?: number}} [body] @returns {Promise<Routes[R][M]>}
+ */
+export async function request(method, path, body) {
+  /** @type {Record<string, (body?: object) => Promise<object>>} */
+  const session = { GET: whoIsSignedIn, POST: signIn, DELETE: signOut };
+  if (path === '/api/session') return /** @type {Routes[R][M]} */ (await session[method](body));
+  return (await exchangeTwice(method, path, body)).answer;
+}
+
+/** takeStandby chooses another server without a search, and says whether there is one. @param {string} failed */
+export function takeStandby(failed) {
+  const address = standby(recall(), failed, Math.random());
+  if (address) current = { ...current, address };
+  return Boolean(address);
+}
+
+// chosenServer is the result of the last search, or the standby.
+export const chosenServer = () => current;

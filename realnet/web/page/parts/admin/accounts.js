@@ -1,0 +1,148 @@
+// All accounts, and what an administrator can do to one.
+
+/** @import { Section } from './admin.js' */
+import { listDevices } from './devices.js';
+import { eraseAccount, eraseDeleted } from './erasure.js';
+import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
+import { askNow } from '../../net/connection.js';
+import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
+import { checkSame, grant } from '../../chat/namesake.js';
+import { authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
+import { Refusal, needsUpgrade } from '../../net/refusals.js';
+import { runNow } from '../../net/sender.js';
+import { newPasswordField } from '../../chat/signin.js';
+import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
+import { count } from '../../chat/text.js';
+
+/** @typedef {Received.Account} Account */
+
+const RESET_HOURS = 24;
+const INVITE_DAYS = 30; // chat.MaxClaimLifeNs
+
+/** @param {Account} a */
+const roleOf = (a) => (a.admin ? 'Administrator' : a.guest ? 'Guest' : 'Member');
+
+/** isUnclaimed is true of an imported person who has not chosen a password yet. @param {Account} a */
+const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
+
+/** @param {Account} a */
+const stateOf = (a) => (a.suspended ? tag('Suspended', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
+
+/** @param {Account & {shown: string}} a shown: its display name */
+const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online']
+  .filter(Boolean).join(' · ');
+
+/** @returns {Section} */
+export function accountsSection() {
+  const { content, update } = searchList({
+    label: 'Find by name, role or state',
+    async page(/** @type {string | undefined} */ from) {
+      const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
+      return { items: accounts.map((a) => ({ ...a, shown: personOf(a.name)?.displayName ?? '' })), next };
+    },
+    words: (a) => [`${a.name} ${a.shown}`, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : '', a.bot ? 'bot' : '', isUnclaimed(a) ? 'unclaimed' : ''],
+    summary(all) {
+      const [admins, guests, suspended] = [all.filter((a) => a.admin).length, all.filter((a) => a.guest).length, all.filter((a) => a.suspended).length];
+      const [bots, unclaimed] = [all.filter((a) => a.bot).length, all.filter(isUnclaimed).length];
+      return [count(all.length, 'account'), admins && count(admins, 'administrator'), guests && count(guests, 'guest'), bots && count(bots, 'bot'),
+        unclaimed && `${unclaimed} unclaimed`, suspended && `${suspended} suspended`].filter(Boolean).join(' · ');
+    },
+    render: (a) => row(`account-${a.uid}`, () => showAccount(a.name, a.uid),
+      { before: avatarOf(a.name), title: authorOf(a.name, a.bot), text: describe(a), after: stateOf(a) || (a.uid === state.me.uid && tag('You')) }),
+  });
+  const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
+  return { content: [knowsLevel7() && button('Create a bot', createBot), content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
+}
+
+/** @param {string} name @param {number} uid */
+function showAccount(name, uid) {
+  const part = el('div.parts');
+  dialog(name, part);
+  load(part, () => manageAccount(name, uid));
+}
+
+/**
+ * findAccount gives null if the server is too old to tell.
+ * @param {string} name @param {number} uid
+ */
+async function findAccount(name, uid) {
+  try {
+    const [found] = (await askNow({ listAccounts: { from: name } })).accounts.accounts;
+    if (found?.uid !== uid) throw new Refusal(found?.name.toLowerCase() === name.toLowerCase() ? 'E_RECREATED' : 'E_NO_SUCH_USER');
+    return found;
+  } catch (error) {
+    if (needsUpgrade(error)) return null;
+    throw error;
+  }
+}
+
+/**
+ * manageAccount shows how an account stands, and offers what can be changed.
+ * @param {string} name @param {number} uid
+ */
+export async function manageAccount(name, uid) {
+  const a = await findAccount(name, uid);
+  if (!a) return [el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'), renderActions(name, uid, null)];
+  return [
+    el('p.tags', a.bot && [tag('Bot'), ' '], tag(roleOf(a)), ' ', stateOf(a) || tag('Active')),
+    isUnclaimed(a) && [el('p.hint', `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`),
+      el('div.buttons', button('Create a personal invite', () => createLink(name, uid, true), '.primary'))],
+    a.bot && uid !== state.me.uid && el('div.buttons', (await directory()).renderTokenActions(a)),
+    uid === state.me.uid ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.') : renderActions(name, uid, a),
+    el('h3', 'Devices'),
+    await listDevices(name, uid, () => showAccount(name, uid)),
+  ];
+}
+
+/**
+ * change gives a command that names an account, unless a namesake has got that name since the account was shown.
+ * @param {string} name @param {number} uid @param {Command} command @param {import('../../lib/dom.js').Values} [passwords]
+ */
+async function change(name, uid, command, passwords) {
+  await checkSame(name, uid);
+  await runNow(command, passwords);
+}
+
+/** @param {string} name @param {number} uid @param {Account | null} a null: its state is not known, so all is offered */
+function renderActions(name, uid, a) {
+  /** @param {Command} command @param {string} done */
+  const give = (command, done) => () => change(name, uid, command).then(() => toast(`${name} ${done}.`));
+  /** @param {string} label @param {string} text @param {() => unknown} action @param {import('../../lib/dom.js').Classes} [style] */
+  const offer = (label, text, action, style) => button(label, () => confirm(`${label}?`, text, label, action, style));
+  const promote = () => grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
+  return el('div.buttons',
+    !a?.admin && offer('Make administrator', `${name} can invite, suspend, change the settings, and reset any password.`, promote, '.primary'),
+    (!a || a.admin) && offer('Make member', `${name} is no administrator any more. The invites and reset links that they made end.`, give({ setRole: { name } }, 'is a member')),
+    a?.guest && offer('Make member', `${name} sees all public rooms and all people, and can create rooms.`, () => grant(name, 'Make member', give({ setRole: { name } }, 'is a member')), '.primary'),
+    a && !a.guest && knowsLevel7() && offer('Make guest', `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
+      give({ setRole: { name, guest: true } }, 'is a guest')),
+    !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
+    (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
+    !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && button('Reset password', () => offerReset(name, uid)),
+    hasErasure() && button('Erase account', () => eraseAccount(name, uid)));
+}
+
+/** createLink makes a reset link, or with isInvite a personal invite. @param {string} name @param {number} uid */
+async function createLink(name, uid, isInvite = false) {
+  const isShown = thisDialog();
+  const { code, hash } = await drawCode();
+  await change(name, uid, { createReset: { name, hash, lifeNs: nanoseconds(isInvite ? INVITE_DAYS * 24 : RESET_HOURS) } }).catch((error) => {
+    const text = (error.code === 'E_SUSPENDED' && 'is suspended. Resume the account first') || (error.code === 'E_BAD_RESET' && isInvite && 'has chosen a password meanwhile');
+    throw text ? new Error(`${name} ${text}.`) : error;
+  });
+  if (!isShown()) return; // the user has gone on, and nobody has the code
+  const link = `${state.url}/reset#${name}.${code}`;
+  const hint = `Pass it on to ${name} in private: whoever has it can take the account. It is not shown again.`;
+  if (isInvite) showLink(`Personal invite for ${name}`, `${link}/welcome`, `${hint} It works once, for ${INVITE_DAYS} days.`);
+  else showLink(`Reset the password of ${name}`, link, hint);
+}
+
+/** @param {string} name @param {number} uid */
+function offerReset(name, uid) {
+  const setPassword = () => formDialog(`New password for ${name}`, newPasswordField('newPassword', 'All their devices are signed out.'), 'Set password',
+    (passwords) => change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)));
+  const text = `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out. `
+    + `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
+  dialog(`Reset the password of ${name}`, form(el('p', text), 'Create a reset link', () => createLink(name, uid)),
+    el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'));
+}

@@ -1,0 +1,94 @@
+// The administration: its sections, and how the shown one is kept up to date. chat/on_demand.js loads this folder.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { accountsSection } from './accounts.js';
+import { clusterSection } from './cluster.js';
+import { hooksSection } from './hooks.js';
+import { invitesSection } from './invites.js';
+import { recordSection } from './record.js';
+import { reportsSection } from './reports.js';
+import { retentionSection } from './retention.js';
+import { roomsSection } from './rooms.js';
+import { settingsSection } from './settings.js';
+import { $, el, fill, theDialog } from '../../lib/dom.js';
+import { erasing } from '../../chat/on_demand.js';
+import { Refusal, addRefusals } from '../../net/refusals.js';
+import { on, sleep } from '../../lib/state.js';
+
+export { manageAccount } from './accounts.js';
+export { showDevices } from './devices.js';
+export { deleteRoom } from './erasure.js';
+export { showInvite } from './invites.js';
+export { chooseRetention } from './retention.js';
+
+/**
+ * @typedef {object} Section
+ * @property {Child} content
+ * @property {() => Promise<unknown>} update asks a server, and brings content up to date
+ * @property {number} [everyMs]
+ */
+
+/** @type {Map<string, {title: string, make(): Section}>} by the name in the address */
+const SECTIONS = new Map([
+  ['accounts', { title: 'Accounts', make: accountsSection }],
+  ['invites', { title: 'Invites', make: invitesSection }],
+  ['rooms', { title: 'Rooms', make: roomsSection }],
+  ['webhooks', { title: 'Webhooks', make: hooksSection }],
+  ['reports', { title: 'Reports', make: reportsSection }],
+  ['retention', { title: 'Retention', make: retentionSection }],
+  ['record', { title: 'Record', make: recordSection }],
+  ['settings', { title: 'Settings', make: settingsSection }],
+  ['cluster', { title: 'Cluster', make: clusterSection }],
+]);
+const UPDATE_MS = 10000;
+
+addRefusals({
+  E_BAD_RETENTION: 'Messages can be kept for 1 to 36,500 days.',
+  E_NO_PASSWORDS: 'This cluster has no passwords.',
+  E_NO_SUCH_REPORT: 'That report is closed already.',
+  E_NOT_CONFIRMED: 'That is not its name. Nothing was changed.',
+  E_TOO_MANY_INVITES: 'There are too many open invites.',
+});
+
+const links = [...SECTIONS].map(([name, { title }]) => el('a', { href: `#/admin/${name}` }, title));
+const tabs = el('nav.tabs', { ariaLabel: 'Sections' }, links);
+const sheet = el('section.sheet', { tabIndex: 0 }); // so that the keyboard can scroll it
+let wake = () => {};
+let focusedID = '';
+
+/** @param {string} name @param {AbortSignal} signal ends the updates */
+export async function showSection(name, signal) {
+  const chosen = SECTIONS.get(name);
+  if (!chosen) return location.replace(links[0].hash);
+  const { content, update, everyMs = UPDATE_MS } = chosen.make();
+  const problem = el('p.problem', { role: 'status' });
+  const body = el('div.parts', { ariaBusy: 'true' }, content);
+  for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
+  if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
+  erasing().then(({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge), () => {}); // the section has the number too
+  sheet.ariaLabel = chosen.title;
+  fill(sheet, el('h2.unseen', chosen.title), problem, body).scrollTop = 0;
+
+  while (!signal.aborted) {
+    const woken = new Promise((resolve) => { wake = () => resolve(null); });
+    const error = document.hidden && !body.ariaBusy ? null : await update().then(() => null, (/** @type {Error} */ thrown) => thrown);
+    const code = error instanceof Refusal && error.code;
+    const text = code === 'E_OFFLINE' ? 'Waiting for the connection…' : error?.message ?? '';
+    if (problem.textContent !== text) fill(problem, text);
+    body.hidden = code === 'E_NOT_ADMIN';
+    body.ariaBusy = null;
+    await Promise.race([sleep(everyMs), woken]);
+  }
+}
+
+sheet.addEventListener('focusin', (event) => { focusedID = /** @type {Element} */ (event.target).id; });
+
+// All changes are made in dialogs. The row that has opened one may have been drawn anew or removed meanwhile.
+theDialog().addEventListener('close', () => {
+  wake();
+  if (sheet.isConnected && !theDialog().open && !$('app').contains(document.activeElement)) (document.getElementById(focusedID) ?? sheet).focus();
+});
+document.addEventListener('visibilitychange', () => wake());
+on('online', () => wake());
+on('erased', () => wake());
+on('push', ({ message }) => (message?.unsent || message?.author === 0) && wake()); // 0: the line about a report

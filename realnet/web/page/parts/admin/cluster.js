@@ -1,0 +1,193 @@
+// Servers, files, backups and certificates, as parleyd status --json has them. This needs no majority.
+
+/** @import { Section } from './admin.js' */
+import { describeFiles } from './files.js';
+import { duration, showRows, tag } from './elements.js';
+import { LEVEL, request } from '../../net/connection.js';
+import { el } from '../../lib/dom.js';
+import { Refusal } from '../../net/refusals.js';
+import { count, dateAndTime } from '../../chat/text.js';
+
+/** @typedef {{every_ms: number, age_ms: number, error?: string, notes?: string[]}} Backups age_ms is -1 if there is no good one */
+
+/** @typedef {{name: string, type: string, value: string, state: string}} DNSRecord */
+
+/**
+ * @typedef {object} Certificate
+ * @property {string} name
+ * @property {string[] | null} [servers]
+ * @property {number} [not_after_ms] 0: there is none yet
+ * @property {number} [renew_at_ms] 0: it comes from a file, and somebody else renews it
+ * @property {boolean} [ordering]
+ * @property {string} [error] of the last order
+ * @property {number} [retry_in_ms]
+ */
+
+/**
+ * @typedef {object} Server
+ * @property {string} id
+ * @property {string} address
+ * @property {string} role
+ * @property {string} state
+ * @property {number} applied
+ * @property {number} behind
+ * @property {string} space
+ * @property {number} free_bytes
+ * @property {Backups} [backups]
+ * @property {import('./files.js').Copies} [files]
+ */
+
+/** @typedef {{name: string, subscriptions: number, accepted: number, gone: number, failed: number, failing_for_ms?: number, failure?: string}} PushService */
+/** @typedef {{server: string, off: boolean, unconfirmed: boolean, subscriptions: number, waiting: number, services?: PushService[] | null}} WebPush */
+
+/**
+ * @typedef {object} Cluster
+ * @property {string[]} problems
+ * @property {string} [health]
+ * @property {number} [up]
+ * @property {number} [size]
+ * @property {string} [leader]
+ * @property {number} [feature_level]
+ * @property {string[] | null} [older]
+ * @property {Server[]} [members]
+ * @property {import('./files.js').Files} [files] missing below feature level 7
+ * @property {WebPush} [web_push] missing below feature level 7
+ * @property {Certificate[]} [certificates]
+ * @property {{records?: DNSRecord[] | null}} [domain]
+ */
+
+/** @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact about one server, certificate or the like; bad is a word for what is wrong */
+
+/** @type {Record<string, string | undefined>} */
+const HEALTH = { ok: 'All is well', degraded: 'It works, but needs attention', 'no majority': 'No majority: nothing can be sent' };
+
+/** @returns {Section} */
+export function clusterSection() {
+  const summary = el('div', { role: 'status' }, el('p.hint', 'Asking the servers…'));
+  const [servers, backups, certificates] = [el('tbody'), el('ul.entries'), el('ul.entries')];
+  const columns = ['Server', 'State', 'Applied', 'Behind', 'Free disk'].map((name) => el('th', { scope: 'col' }, name));
+  const files = el('ul.entries');
+  const filesGroup = el('div.group', el('h3', 'Files'), files);
+  const pushes = el('ul.entries');
+  const pushesGroup = el('div.group', el('h3', 'Push notifications'), pushes);
+  const details = el('div.parts', { hidden: true },
+    el('div.group', el('h3', 'Servers'), el('table', el('thead', el('tr', columns)), servers)),
+    filesGroup,
+    pushesGroup,
+    el('div.group', el('h3', 'Backups'), backups),
+    el('div.group', el('h3', 'Certificates'), certificates));
+
+  async function update() {
+    /** @type {Cluster | Received.Reply} */
+    const view = await request('GET', '/api/cluster').catch((/** @type {Error} */ error) => ({ problems: [error.message] }));
+    if ('code' in view) throw new Refusal(view.code, view);
+    const { members = [] } = view;
+    details.hidden = members.length === 0;
+    showRows(summary, [describeHealth(view)], renderHealth);
+    showRows(servers, members.map(describeServer), renderServer);
+    filesGroup.hidden = !view.files;
+    showRows(files, view.files ? describeFiles(view.files, members) : [], renderFact);
+    pushesGroup.hidden = !view.web_push;
+    showRows(pushes, view.web_push ? describeWebPush(view.web_push) : [], renderFact);
+    showRows(backups, describeBackups(members), renderFact);
+    showRows(certificates, describeCertificates(view), renderFact);
+  }
+  return { content: [summary, details], update, everyMs: 2000 };
+}
+
+/** @param {Cluster} view */
+function describeHealth({ health = '', up, size, leader, problems, older, feature_level: level = LEVEL }) {
+  const waiting = older?.length ? `${older.join(', ')}: an older version, or not heard yet`
+    : level < LEVEL && `Feature level ${level} is in force. Reset links, ending devices and revoking invites wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
+  return { health, text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`, lines: [...problems, waiting] };
+}
+
+/** @param {ReturnType<typeof describeHealth>} summary */
+function renderHealth({ health, text, lines }) {
+  return el(health === 'ok' ? 'div.health' : 'div.health.bad', el('b', HEALTH[health] ?? 'No answer'), text && el('p', text),
+    el('ul', lines.map((line) => line && el('li', withCode(line)))));
+}
+
+/** @param {Server} m */
+function describeServer(m) {
+  const { id, address, state, role } = m;
+  return { id, address, state, role, cells: state === 'down' ? ['–', '–', '–'] : [m.applied.toLocaleString(), m.behind.toLocaleString(), freeSpace(m)] };
+}
+
+/** @param {ReturnType<typeof describeServer>} server */
+function renderServer({ id, address, state, role, cells }) {
+  return el('tr', el('th', { scope: 'row' }, id, el('small', address)),
+    el(state === 'down' ? 'td.down' : 'td', state, role !== 'voter' && el('small', role)), cells.map((text) => el('td', text)));
+}
+
+/** @param {Server} server */
+function freeSpace({ space, free_bytes: bytes }) {
+  if (space !== 'ok') return space;
+  if (bytes <= 0) return '?';
+  return bytes < 2 ** 30 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`;
+}
+
+/** @param {WebPush} push @returns {Fact[]} */
+function describeWebPush({ server, off, unconfirmed, subscriptions, waiting, services }) {
+  if (off) return [{ title: 'They are turned off', lines: ['Only open pages notify. An operator turns them on with `parleyd set push on --data DIR`.'] }];
+  const restored = 'The cluster was restored from a backup. If it replaces the old one, an operator runs `parleyd confirm-restore --data DIR`.';
+  return [{
+    title: subscriptions ? `${count(subscriptions, 'device')} subscribed` : 'No device has subscribed',
+    lines: [unconfirmed && restored, waiting > 0 && `${count(waiting, 'unread message')} to be pushed.`],
+    bad: unconfirmed && 'Held back',
+  }, ...(services ?? []).map(({ name, subscriptions: devices, accepted, gone, failed, failing_for_ms: failingMs = 0, failure }) => ({
+    title: name,
+    lines: [`${count(devices, 'device')}. Since ${server} started: ${accepted.toLocaleString()} accepted, ${failed.toLocaleString()} failed, ${count(gone, 'subscription')} ended.`,
+      failure && `${failingMs > 0 ? `Failing for ${duration(failingMs)}` : 'The last failure'}: ${failure}`],
+    bad: failingMs > 0 && 'Failing',
+  }))];
+}
+
+/** @param {Server[]} members @returns {Fact[]} */
+function describeBackups(members) {
+  if (!members.some((m) => m.backups)) {
+    const title = members.some((m) => m.state === 'down') ? 'No server that is up makes backups' : 'No server makes backups';
+    return [{ title, lines: ['Turn them on under Settings, with “Time between backups”.'] }];
+  }
+  return members.map(({ id, state, backups: b }) => {
+    if (!b) return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It makes no backups.'] };
+    const last = b.age_ms < 0 ? 'There is no good backup yet.' : `The last good one is ${duration(b.age_ms)} old.`;
+    const bad = b.error ? 'Failing' : b.age_ms > 2 * b.every_ms && 'Overdue';
+    return { title: id, lines: [`${last} One is due every ${duration(b.every_ms).replace(/^1 /, '')}.`, b.error, ...b.notes ?? []], bad };
+  });
+}
+
+/** @param {Cluster} view @returns {Fact[]} */
+function describeCertificates({ certificates = [], domain }) {
+  const records = (domain?.records ?? []).filter((r) => r.state === 'missing' || r.state === 'wrong').map(describeRecord);
+  if (certificates.length > 0 || domain) return [...certificates.map(describeCertificate), ...records];
+  const lines = ['Behind a proxy, or on one machine, they need none. With `parleyd domain set NAME --data DIR` they get and renew their own.'];
+  return [{ title: 'The servers name no certificate', lines }];
+}
+
+/** @param {Certificate} certificate @returns {Fact} */
+function describeCertificate({ name, servers, not_after_ms: end, renew_at_ms: renewal, ordering, error, retry_in_ms: retryMs }) {
+  const ended = Boolean(end) && Number(end) < Date.now();
+  const life = end ? `${ended ? 'Ended on' : 'Valid until'} ${dateAndTime(end)}.` : 'There is none yet.';
+  const plan = renewal ? `The cluster renews it from ${dateAndTime(renewal)} on.` : 'It comes from a file, which the cluster does not renew.';
+  const failure = error && `The last order failed: ${error}${retryMs ? ` · next attempt in ${duration(retryMs)}` : ''}`;
+  return {
+    title: name,
+    lines: [`${life} ${ordering ? 'It is being ordered.' : end ? plan : ''}`, Boolean(servers?.length) && `For ${servers?.join(', ')}.`, failure],
+    bad: (ended && 'Expired') || (error && 'Failing'),
+  };
+}
+
+/** @param {DNSRecord} record @returns {Fact} */
+function describeRecord({ name, type, value, state }) {
+  const missing = state === 'missing';
+  return { title: `DNS record of ${name}`, lines: [`${missing ? 'Create' : 'Delete'} the ${type} record that points at ${value}.`], bad: missing ? 'Missing' : 'Wrong' };
+}
+
+/** withCode sets what stands between backticks as code. @param {string} text */
+const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? el('code', part) : part));
+
+/** @param {Fact} fact */
+function renderFact({ title, lines, bad }) {
+  return el('li', el('span.words', el('b', title), lines.map((line) => line && el('small', withCode(line)))), bad && tag(bad, true));
+}

@@ -1,0 +1,47 @@
+// The devices on which an account is signed in. Everybody ends their own, and administrators those of all.
+
+import { duration } from './elements.js';
+import { askNow } from '../../net/connection.js';
+import { button, confirm, dialog, el, load, thisDialog } from '../../lib/dom.js';
+import { checkSame } from '../../chat/namesake.js';
+import { runNow } from '../../net/sender.js';
+import { state } from '../../lib/state.js';
+import { dateAndTime } from '../../chat/text.js';
+
+const HOUR_MS = 3600000; // a server knows the time of the last use no better
+
+export function showDevices() {
+  const part = el('div.parts');
+  dialog('Your devices', part);
+  load(part, () => listDevices(state.me.name, state.me.uid, showDevices));
+}
+
+/** @param {Received.Device} device */
+function lastUse({ current, online, idleNs }) {
+  if (current || online) return current ? 'This device' : 'Online';
+  return idleNs / 1e6 < HOUR_MS ? 'Used in the last hour' : `Used about ${duration(idleNs / 1e6)} ago`;
+}
+
+/** @param {string} name @param {number} uid @param {() => unknown} showAgain after a change */
+export async function listDevices(name, uid, showAgain) {
+  const isOwn = uid === state.me.uid;
+  const whose = isOwn ? {} : { name };
+  const { devices } = (await askNow({ listDevices: whose })).devices;
+  /** @param {import('../../lib/dom.js').Child} what @param {Sent.EndDevices} which */
+  const end = (what, which) => () => confirm('Sign out?', ['This signs out ', what, '. Whoever knows the password can sign in again.'], 'Sign out', async () => {
+    const isShown = thisDialog();
+    if (!isOwn) await checkSame(name, uid);
+    await runNow({ endDevices: { ...whose, ...which } });
+    if (isShown()) showAgain();
+  });
+  const rows = devices.sort((a, b) => Number(b.current) - Number(a.current) || b.since - a.since).map((d) => {
+    const label = () => el('bdi', d.label || 'A device without a name');
+    return el('li', el('div.stack', label(), el('small', lastUse(d)), el('small', `Signed in ${dateAndTime(d.since)}`)),
+      !d.current && button(['Sign out', el('span.unseen', ' ', label())], end(label(), { device: d.id ?? '' })));
+  });
+  const all = isOwn ? 'all other devices' : 'all devices';
+  return [
+    rows.length ? el('ul.rows.devices', rows) : el('p.hint', `${name} is signed in nowhere.`),
+    devices.filter((d) => !d.current).length > 1 && el('div.buttons', button(`Sign out ${all}`, end(isOwn ? all : `${all} of ${name}`, { all: true }))),
+  ];
+}

@@ -1,0 +1,116 @@
+// What the sections of the administration are built from: rows, lists with a search, durations, and secret links.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { button, dialog, el, field, fill, inputOf, reconcile, showError, textFields, theDialog } from '../../lib/dom.js';
+import { base64, count } from '../../chat/text.js';
+
+const STEP = 100; // rows that a list shows at first, and adds for More
+
+/** @param {string} text @param {boolean} [bad] */
+export const tag = (text, bad) => el(bad ? 'span.tag.bad' : 'span.tag', text);
+
+/**
+ * row opens a dialog. Its id lets it keep the focus when it is drawn anew.
+ * @param {string} id @param {() => unknown} open @param {{before?: Child, title: Child, text: Child, after?: Child}} parts
+ */
+export function row(id, open, { before, title, text, after }) {
+  return el('li', Object.assign(button([before, el('span.words', el('b', title), ' ', el('small', text)), ' ', after], open, '.row'), { id }));
+}
+
+/** showRows draws only those rows anew whose items have changed. @template T @param {Element} list @param {T[]} items @param {(item: T) => Element} render */
+export const showRows = (list, items, render) => reconcile(list, items, (item) => JSON.stringify(item), render);
+
+/** setText leaves an unchanged text alone, so that a screen reader does not repeat it. @param {Element} node @param {string} text */
+export const setText = (node, text) => node.textContent === text || fill(node, text);
+
+/**
+ * searchList shows what a server lists in pages. It reads only as many pages as it needs to fill the screen.
+ * @template T @template C
+ * @param {object} source
+ * @param {string} source.label of the search field
+ * @param {(cursor?: C) => Promise<{items: T[], next?: C}>} source.page
+ * @param {(item: T) => string[]} source.words in which the search looks: the name, then words that count whole, or from four letters on
+ * @param {(found: T[]) => string} source.summary of all that was found
+ * @param {(item: T) => Element} source.render
+ * @param {(a: T, b: T) => number} [source.order]
+ */
+export function searchList({ label, page, words, summary, render, order }) {
+  const status = el('p.hint', { role: 'status' });
+  const list = el('ul.entries');
+  const more = Object.assign(button('More', showMore), { hidden: true });
+  /** @type {ReturnType<typeof page>[]} the pages that were asked for since the last update */
+  let pages = [];
+  let typed = '';
+  let wanted = STEP;
+  let turn = 0;
+
+  /** @param {T} item */
+  function matches(item) {
+    const [name, ...others] = words(item).map((word) => word.toLowerCase());
+    return name.includes(typed) || others.some((word) => (typed.length > 3 ? word.startsWith(typed) : word === typed));
+  }
+
+  /** @param {number} rows */
+  async function show(rows) {
+    wanted = rows;
+    const [mine, known] = [++turn, pages];
+    /** @type {T[]} */
+    const found = [];
+    /** @type {C | undefined} */
+    let cursor;
+    for (let i = 0; i === 0 || (cursor && found.length <= rows); i++) {
+      /** @type {{items: T[], next?: C}} */
+      const answer = await (known[i] ??= page(cursor));
+      if (mine !== turn) return;
+      found.push(...answer.items.filter(matches));
+      cursor = answer.next;
+    }
+    showRows(list, (order && !cursor ? found.sort(order) : found).slice(0, rows), render);
+    setText(status, typed && found.length === 0 ? 'Nothing matches.' : `${cursor ? 'At least ' : ''}${summary(found)}`);
+    more.hidden = found.length <= rows;
+  }
+
+  async function showMore() {
+    const before = wanted;
+    await show(before + STEP);
+    list.querySelectorAll('button')[before]?.focus();
+  }
+
+  /** @param {Event} event */
+  function oninput(event) {
+    typed = inputOf(event).value.trim().toLowerCase().replace(/^@/, '');
+    show(STEP).catch(showError);
+  }
+
+  function update() {
+    pages = [];
+    return show(wanted);
+  }
+  return { content: [field(label, 'find', { type: 'search', required: false, maxLength: 64, oninput }), status, list, more], update };
+}
+
+/** duration is rounded, and has one unit. @param {number} ms */
+export function duration(ms) {
+  const minutes = Math.round(ms / 60000);
+  if (minutes < 60) return ms < 59500 ? count(Math.round(ms / 1000), 'second') : count(minutes, 'minute');
+  return minutes < 48 * 60 ? count(Math.round(minutes / 60), 'hour') : count(Math.round(minutes / 1440), 'day');
+}
+
+// drawCode makes the secret of a link. Servers get only its hash.
+export async function drawCode() {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  const hash = base64(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)));
+  return { hash, code: base64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '') };
+}
+
+/** @param {number} hours @returns {`${bigint}`} */
+export const nanoseconds = (hours) => `${BigInt(hours * 3600) * 1_000_000_000n}`;
+
+/** @param {string} title @param {string} link @param {string} hint */
+export function showLink(title, link, hint) {
+  const copy = button('Copy', () => navigator.clipboard.writeText(link).then(() => fill(copy, 'Copied'), () => {
+    textFields(theDialog())[0].select();
+    throw new Error('The browser does not let the page copy it. Copy it from the field.');
+  }), '.primary');
+  dialog(title, field('Link', 'link', { value: link, readOnly: true, onfocus: (event) => inputOf(event).select() }, hint), el('div.buttons', copy));
+}

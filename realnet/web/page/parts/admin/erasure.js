@@ -1,0 +1,68 @@
+// Deleting a room, and erasing an account. A server first says what would go, and the administrator types the name again.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { askNow } from '../../net/connection.js';
+import { $, button, closeDialog, dialog, el, field, form, formDialog, thisDialog, toast } from '../../lib/dom.js';
+import { oneLine, titleOf } from '../../chat/people.js';
+import { Refusal } from '../../net/refusals.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { count, size } from '../../chat/text.js';
+
+export const FINAL = 'That cannot be undone. Backups keep their copies until they are pruned.';
+
+/** @param {Received.ErasurePreview} preview */
+// eslint-disable-next-line safari/scripts -- bytes is a field of the answer
+export const filesIn = ({ files }) => (files?.files ? `${count(files.files, 'file')} (${size(files.bytes)})` : 'no files');
+
+/** nameOfRoom is how a preview names a room: the id decides. @param {{id: number, name: string}} room */
+export const nameOfRoom = ({ id, name }) => `${name}:${id}`;
+
+/** @param {string} typed */
+const bare = (typed) => oneLine(typed).replace(/^[@#]/, '');
+
+/** @param {string} title @param {Child} text @param {string} name @param {string} label @param {(typed: string) => unknown} action */
+function confirmByName(title, text, name, label, action) {
+  formDialog(title, [el('p', text), el('p', FINAL), field(`Type ${name} to confirm`, 'name', { maxLength: 200 })], label, (values) => action(bare(values.name)), '.danger');
+  const go = $('dialog').querySelector('.danger');
+  go?.before(el('div.buttons'));
+  go?.previousElementSibling?.append(go, button('Cancel', closeDialog));
+}
+
+/** @param {{id: number, name: string}} room */
+export async function deleteRoom(room) {
+  const isShown = thisDialog();
+  const reply = await askNow({ previewErasure: { kind: 'PREVIEW_KIND_ROOM', name: nameOfRoom(room) } });
+  const { preview } = reply;
+  const title = titleOf(preview);
+  const text = `The room is erased for all its members, with ${count(preview.messages, 'message')} and ${filesIn(preview)}. Its name becomes free.`;
+  if (!isShown()) return;
+  confirmByName(`Delete ${title}?`, text, title, 'Delete room', async (typed) => {
+    await runNow({ deleteRoom: { room: preview.room, name: `#${typed}` } }, null, aboutMessage(reply));
+    toast(`${title} was deleted.`);
+  });
+}
+
+/** @param {string} name @param {number} [uid] without it, the last deleted account of that name is meant */
+export async function eraseAccount(name, uid) {
+  const isShown = thisDialog();
+  const reply = await askNow({ previewErasure: { kind: 'PREVIEW_KIND_ACCOUNT', name, deleted: !uid } });
+  const { preview } = reply;
+  if (uid && preview.uid !== uid) throw new Refusal('E_RECREATED');
+  const text = `${preview.deleted ? 'This account is deleted already.' : 'The account is deleted, and its name becomes free.'} `
+    + `All its messages and reactions are erased, in rooms and in direct conversations. It has ${filesIn(preview)}${preview.files?.files ? ', which go too' : ''}. `
+    + 'Its name stays where the messages stood.';
+  if (!isShown()) return;
+  confirmByName(`Erase ${preview.name}${preview.deleted ? ' (deleted)' : ''}?`, text, preview.name, 'Erase account', async (typed) => {
+    if (typed.toLowerCase() !== preview.name.toLowerCase()) throw new Refusal('E_NOT_CONFIRMED');
+    await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
+    toast(`${preview.name} is erased.`);
+  });
+}
+
+export function eraseDeleted() {
+  const fields = [el('p', 'The messages of a deleted account stay until it is erased. If several have had the name, the last one that is not erased is meant.'),
+    field('Its account name', 'name', { maxLength: 64 }, 'Or the name of a webhook.')];
+  dialog('Erase a deleted account', form(fields, 'Continue', ({ name }) => eraseAccount(bare(name).replace(/ \((deleted|bot)\)$/, '')).catch((error) => {
+    throw ['E_NO_SUCH_USER', 'E_BAD_NAME'].includes(error.code) ? Object.assign(new Error('No deleted account of that name is left to erase.'), { field: 'name' }) : error;
+  })));
+}

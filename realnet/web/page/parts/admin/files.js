@@ -1,0 +1,72 @@
+// What Cluster says about files: how much is stored, which server lacks what, what is lost, and the bucket. It has no names of files,
+// as administrators do not see into private rooms.
+
+/** @import { Fact, Server } from './cluster.js' */
+import { count, size } from '../../chat/text.js';
+
+/**
+ * @typedef {object} Files of the cluster
+ * @property {number} [stored]
+ * @property {number} [stored_bytes]
+ * @property {number} [in_bucket]
+ * @property {number} [in_bucket_bytes]
+ * @property {number} [lost]
+ * @property {number} [given_up] those of the lost ones that an operator has declared lost
+ * @property {string} [bucket] its URL
+ * @property {boolean} [bucket_read_only] the cluster was restored, and the bucket is its ancestor's
+ * @property {string} [change_waits] a sentence about a change of members
+ */
+
+/**
+ * @typedef {object} Copies of one server
+ * @property {number} [held]
+ * @property {number} [held_bytes]
+ * @property {number} [lacking]
+ * @property {number} [lacking_bytes]
+ * @property {number} [damaged]
+ * @property {boolean} [scanning] it has not listed its disk yet
+ * @property {boolean} [no_room]
+ * @property {string} [bucket_error]
+ */
+
+const amount = (n = 0, bytes = 0) => (n ? `${count(n, 'file')} (${size(bytes)})` : 'no files');
+
+/** @param {Files} files @param {Server[]} members @returns {Fact[]} */
+export function describeFiles(files, members) {
+  const { stored, lost, given_up: givenUp = 0, bucket, change_waits: waits } = files;
+  /** @type {(Fact | false | 0 | '' | undefined)[]} */
+  const facts = [
+    { title: stored ? `${amount(stored, files.stored_bytes)} stored` : 'No files are stored', lines: [!bucket && 'Every server keeps a copy of each on its disk.'] },
+    lost && {
+      title: `${count(lost, 'file')} lost${givenUp ? `, ${givenUp} given up by an operator` : ''}`,
+      lines: ['No server has a copy. `parleyd files` lists them, and `parleyd files import BACKUP` brings copies back from a backup.'],
+      bad: lost > givenUp ? 'Lost' : '',
+    },
+    waits && { title: 'A change of members waits', lines: [waits, 'If no copy of a file is left, `parleyd files lost ID` lets the change go on.'], bad: 'Waiting' },
+    bucket && describeBucket(files, members),
+  ];
+  return [...facts.flatMap((fact) => fact || []), ...members.map(describeCopies)];
+}
+
+/** @param {Files} files @param {Server[]} members @returns {Fact} */
+function describeBucket({ bucket, in_bucket: n, in_bucket_bytes: bytes, bucket_read_only: readOnly }, members) {
+  const errors = members.flatMap(({ id, files }) => (files?.bucket_error ? `${id}: ${files.bucket_error}` : []));
+  const restored = 'This cluster was restored, so it only reads the bucket. If it replaces the old cluster, confirm that with `parleyd files bucket URL`.';
+  return { title: 'Bucket', lines: [`\`${bucket}\` has ${amount(n, bytes)}.`, readOnly && restored, ...errors], bad: errors.length ? 'Failing' : readOnly && 'Read only' };
+}
+
+/** @param {Server} server @returns {Fact} */
+function describeCopies({ id, state, files }) {
+  if (!files) return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It says nothing about files.'] };
+  if (files.scanning) return { title: id, lines: ['It is still listing the files on its disk.'] };
+  const { held, lacking, damaged, no_room: noRoom } = files;
+  return {
+    title: id,
+    lines: [
+      `It holds ${amount(held, files.held_bytes)}${lacking ? `, and lacks ${amount(lacking, files.lacking_bytes)}` : ''}.`,
+      Boolean(damaged) && `${count(damaged ?? 0, 'damaged copy is', 'damaged copies are')} set aside.`,
+      noRoom && 'Its disk has no room for more files.',
+    ],
+    bad: noRoom ? 'No room' : damaged ? 'Damaged' : Boolean(lacking) && 'Lacking',
+  };
+}

@@ -1,0 +1,27 @@
+// The webhooks of all rooms. Administrators can revoke any; those who manage a room make them.
+
+/** @import { Section } from './admin.js' */
+import { searchList } from './elements.js';
+import { askNow } from '../../net/connection.js';
+import { el } from '../../lib/dom.js';
+import { directory } from '../../chat/people.js';
+import { count } from '../../chat/text.js';
+
+/** @returns {Section} */
+export function hooksSection() {
+  /** @type {(hook: Received.Hook) => Element} */
+  let render;
+  const { content, update } = searchList({
+    label: 'Find by name, room or maker',
+    async page() {
+      const [{ renderHook }, reply] = await Promise.all([directory(), askNow({ listHooks: {} })]);
+      render = (hook) => renderHook(hook, reply);
+      return { items: reply.hooks.hooks };
+    },
+    words: (hook) => [`${hook.name} ${hook.roomName} ${hook.maker}`],
+    summary: (all) => count(all.length, 'webhook'),
+    order: (a, b) => a.roomName.localeCompare(b.roomName),
+    render: (hook) => render(hook),
+  });
+  return { content: [el('p.hint', 'A room’s owner makes a webhook under Details of the room. Bots are under Accounts.'), content], update };
+}

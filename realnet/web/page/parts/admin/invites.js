@@ -1,0 +1,61 @@
+// Invites: making one, and those that are open.
+
+/** @import { Section } from './admin.js' */
+import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './elements.js';
+import { askNow } from '../../net/connection.js';
+import { button, checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
+import { runNow } from '../../net/sender.js';
+import { knowsLevel7, state } from '../../lib/state.js';
+import { count } from '../../chat/text.js';
+
+/** idOf is how the commands name an invite. @param {string} hash */
+const idOf = (hash) => [...atob(hash).slice(0, 4)].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+
+/** @param {Received.OpenInvite} invite */
+function describe({ hash, by, uses, admins, guests, leftNs }) {
+  const [id, people] = [idOf(hash ?? ''), count(uses - admins, guests ? 'guest' : 'member')];
+  const title = `For ${[admins && count(admins, 'administrator'), uses > admins && people].filter(Boolean).join(', then ')}`;
+  return { hash: hash ?? '', id, title, text: `Ends in ${duration(leftNs / 1e6)} · by ${by || 'an operator'} · ${id}` };
+}
+
+/** @param {ReturnType<typeof describe>} invite */
+function renderInvite({ hash, id, title, text }) {
+  const revoke = () => confirm(`Revoke the invite ${id}?`, 'Its link stops working. Accounts that were made with it stay.', 'Revoke',
+    () => runNow({ revokeInvite: { hash } }).then(() => toast('The invite is revoked.')));
+  return el('li', el('span.words', el('b', title), ' ', el('small', text)),
+    Object.assign(button('Revoke', revoke), { id: `invite-${hash}`, ariaLabel: `Revoke ${id}` }));
+}
+
+/** @returns {Section} */
+export function invitesSection() {
+  const status = el('p.hint', { role: 'status' });
+  const list = el('ul.entries');
+  async function update() {
+    const { open } = (await askNow({ listInvites: {} })).invites;
+    setText(status, open.length ? count(open.length, 'open invite') : 'No invite is open.');
+    showRows(list, open.map(describe), renderInvite);
+  }
+  return { content: [el('div.buttons', button('New invite', showInvite, '.primary')), status, list], update };
+}
+
+export function showInvite() {
+  const fields = [
+    field('For how many people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' }),
+    field('For how many days', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
+    el('fieldset', el('legend', 'They become'), checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
+      knowsLevel7() && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }), checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
+      knowsLevel7() && el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.')),
+  ];
+  dialog('Invite people', form(fields, 'Create a link', async ({ uses, days, role }) => {
+    const isShown = thisDialog();
+    const { code, hash } = await drawCode();
+    const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' }; // a server of version 0.2 does not know the field guest
+    await runNow({ createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights } }).catch((error) => {
+      throw error.code === 'E_REGISTRATION_CLOSED' ? new Error(`${error.message} Change that under Administration, Settings.`) : error;
+    });
+    if (!isShown()) return; // the user has gone on, and nobody has the code
+    showLink('Invite people', `${state.url}/join#${code}`,
+      `Pass it on in private; it is not shown again. It works in a browser and with parley join. Under Invites it is ${idOf(hash)}.`
+      + (role === 'guest' ? ' Once a guest has signed up, add them to rooms.' : ''));
+  }));
+}

@@ -1,0 +1,59 @@
+// The record of actions: what administrators and operators did.
+
+/** @import { Section } from './admin.js' */
+import { setText, showRows } from './elements.js';
+import { askNow } from '../../net/connection.js';
+import { button, el } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { dateAndTime } from '../../chat/text.js';
+
+/** @param {number} before @param {number} [limit] */
+const page = async (before, limit) => (await askNow({ listActions: { before, limit } })).actions;
+
+/** @returns {Section} */
+export function recordSection() {
+  const status = el('p.hint', { role: 'status' });
+  const list = el('ul.entries.record');
+  const more = Object.assign(button('Older ones', showOlder), { hidden: true });
+  /** @type {Received.ActionList} the newest first, without gaps */
+  let shown = { actions: [], next: 0 };
+
+  function render() {
+    showRows(list, shown.actions, ({ by, date, text }) => el('li', { tabIndex: -1 },
+      el('span.words', el('b', el('strong', by || 'An operator'), ' ', el('bdi', text)), ' ', el('small', dateAndTime(date)))));
+    setText(status, shown.actions.length ? 'What administrators and operators did, the newest first. It never has what a message said.' : 'Nothing is recorded yet.');
+    more.hidden = !shown.next;
+  }
+
+  async function update() {
+    const newest = await page(0);
+    const last = shown.actions.findIndex(({ index }) => index === newest.actions.at(-1)?.index);
+    shown = last < 0 ? newest : { ...shown, actions: [...newest.actions, ...shown.actions.slice(last + 1)] };
+    render();
+  }
+
+  async function showOlder() {
+    const { next } = shown;
+    const older = await page(next);
+    if (shown.next !== next) return;
+    const { length } = shown.actions;
+    shown = { actions: [...shown.actions, ...older.actions], next: older.next };
+    render();
+    list.querySelectorAll('li')[length]?.focus();
+  }
+  return { content: [el('div.buttons', button('Download as JSON', download)), status, list, more], update };
+}
+
+// download has all of the record, with the fields of chat.Action.
+async function download() {
+  const all = [];
+  let next = 0;
+  do {
+    const found = await page(next, 500);
+    all.push(...found.actions.map(({ index, date, by, kind, text }) => ({ position: index, date_ms: date, by, kind, text })));
+    ({ next } = found);
+  } while (next);
+  const href = URL.createObjectURL(new Blob([JSON.stringify(all, null, 2), '\n'], { type: 'application/json' }));
+  el('a', { href, download: `${state.hello.clusterName}-actions.json` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}

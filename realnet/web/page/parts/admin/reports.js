@@ -1,0 +1,72 @@
+// The messages that people have reported. Administrators see them wherever they stand, and remove or leave them.
+
+/** @import { Section } from './admin.js' */
+import { setText, showRows } from './elements.js';
+import { filesOf, renderFiles, textOf, whyNoText } from '../../chat/attachments.js';
+import { askNow } from '../../net/connection.js';
+import { joined } from '../../chat/conversations.js';
+import { button, confirm, el } from '../../lib/dom.js';
+import { erasing } from '../../chat/on_demand.js';
+import { authorOf, headingOf, nameOf } from '../../chat/people.js';
+import { linkToMessage } from '../../chat/places.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { isRoom } from '../../lib/state.js';
+import { count, dateAndTime, renderText } from '../../chat/text.js';
+
+/** @typedef {{m: Received.Message & {name: string}, where: string, reports: Omit<Received.Report, 'hit'>[]}} Case a message, and all reports on it */
+
+/** @param {Received.Report[]} reports */
+function casesOf(reports) {
+  /** @type {Map<number, Case>} by the message's position */
+  const cases = new Map();
+  for (const { hit, ...report } of reports) {
+    const m = hit?.message;
+    if (!m) continue;
+    const found = cases.get(m.index) ?? { m: { ...m, name: hit.author, body: m.unsent ? '' : m.body }, where: hit.in, reports: [] };
+    cases.set(m.index, found);
+    found.reports.push(report);
+  }
+  return [...cases.values()];
+}
+
+/** @returns {Section} */
+export function reportsSection() {
+  const status = el('p.hint', { role: 'status' });
+  const list = el('ul.reports');
+  const more = Object.assign(button('More', () => update(wanted + 1)), { hidden: true });
+  let wanted = 1; // pages
+
+  async function update(pages = wanted) {
+    wanted = pages;
+    /** @type {Received.Report[]} */
+    const all = [];
+    let [next, open] = [0, 0];
+    for (let i = 0; i === 0 || (next && i < pages); i++) {
+      const { reports } = await askNow({ listReports: { after: next } });
+      all.push(...reports.reports);
+      ({ next, open } = reports);
+    }
+    showRows(list, casesOf(all), renderCase);
+    setText(status, open ? `${count(open, 'open report')}, the oldest first.` : 'No report is open. People report a message with its action Report.');
+    more.hidden = !next;
+    (await erasing()).showOpenReports(open);
+  }
+  return { content: [status, list, more], update };
+}
+
+/** @param {Case} found */
+function renderCase({ m, where, reports }) {
+  const id = `report-${m.index}`;
+  const place = isRoom({ name: where }) ? ['in ', headingOf({ name: where })]
+    : ['in the conversation of ', where.replace(/:\d+$/, '').split(',').map((name, i) => [i > 0 && ', ', nameOf(name)])];
+  const dismiss = () => confirm('Dismiss the report?', `${m.body ? 'The message stays. ' : ''}All reports on it are closed, and nobody is told.`, 'Dismiss',
+    () => runNow({ dismissReport: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)), '.primary');
+  const files = filesOf(m);
+  return el('li',
+    el('p', el('b', authorOf(m.name, m.program)), ' ', el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited')),
+    el('div.said', m.body ? textOf(m) && renderText(textOf(m)) : el('p.notice', whyNoText(m)), files.length && renderFiles({ ...m, files }, id)),
+    el('ul.reasons', reports.map(({ by, date, reason }) => el('li', 'Reported by ', nameOf(by), reason && [': ', el('bdi', reason)], ' ', el('small', dateAndTime(date))))),
+    el('div.buttons', m.body && Object.assign(button('Remove', async () => (await erasing()).remove(m)), { id: `${id}-remove` }),
+      Object.assign(button('Dismiss', dismiss), { id: `${id}-dismiss` }),
+      joined().some((c) => c.id === m.conversation && c.first <= m.seq) && el('a', { href: linkToMessage(m) }, 'Show in its conversation')));
+}

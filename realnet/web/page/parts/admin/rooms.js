@@ -1,0 +1,82 @@
+// All rooms, also private and archived ones. An administrator manages those that have no owner, and reads none without being a member.
+
+/** @import { Section } from './admin.js' */
+import { deleteRoom } from './erasure.js';
+import { row, searchList, tag } from './elements.js';
+import { clusterRetention } from './retention.js';
+import { askNow } from '../../net/connection.js';
+import { linkTo } from '../../chat/conversations.js';
+import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
+import { directory, headingOf, showFromDirectory, titleOf } from '../../chat/people.js';
+import { Refusal } from '../../net/refusals.js';
+import { hasErasure } from '../../lib/state.js';
+import { count } from '../../chat/text.js';
+
+/** @typedef {Received.RoomOverview} Room */
+
+/** @param {Room} r */
+const isOrphan = (r) => !r.archived && r.owners.length === 0;
+
+/** @param {Room} r */
+const describe = (r) => (r.importing ? 'Hidden until its import has finished' : [r.private ? 'Private' : 'Public', count(r.members, 'member'), r.owners.length ? `owned by ${r.owners.join(', ')}` : 'no owner'].join(' · '));
+
+/** @param {Room} r */
+const stateOf = (r) => (r.importing ? 'Importing' : r.archived ? 'Archived' : '');
+
+/** @returns {Section} */
+export function roomsSection() {
+  const { content, update } = searchList({
+    label: 'Find by name, owner or state',
+    async page(/** @type {number | undefined} */ after) {
+      const { rooms, more } = (await askNow({ listAllRooms: { after } })).rooms;
+      return { items: rooms, next: more ? rooms.at(-1)?.id : 0 };
+    },
+    words: (r) => [r.name, r.private ? 'private' : 'public', stateOf(r), isOrphan(r) ? 'no owner' : '', ...r.owners],
+    summary: (all) => count(all.length, 'room'),
+    order: (a, b) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name),
+    render: (r) => row(`room-${r.id}`, () => showRoom(r), { title: headingOf(r), text: describe(r), after: stateOf(r) && tag(stateOf(r)) }),
+  });
+  const createRoom = () => showFromDirectory('Create a room', (loaded) => loaded.createRoom());
+  const cleanRooms = () => showFromDirectory('Clean up', (loaded) => loaded.cleanRooms());
+  return { content: [el('div.buttons', button('Create a room', createRoom, '.primary'), button('Clean up', cleanRooms)), content], update };
+}
+
+/**
+ * renderClosed is for a private room that the administrator cannot see into. It asks anew, as the room may just have got its owner.
+ * @param {number} id
+ */
+async function renderClosed(id) {
+  const [r] = (await askNow({ listAllRooms: { after: id - 1 } })).rooms.rooms;
+  if (r?.id !== id) throw new Error('This room was deleted.');
+  if (r.importing) {
+    return [el('p', 'This conversation is being imported, and appears when that has finished. If the import was stopped, an operator can run it again.'),
+      el('p.hint', 'Deleting it drops what has been imported of it.'), el('div.buttons', button('Delete room', () => deleteRoom(r)))];
+  }
+  const retentionSec = hasErasure() ? Math.max(r.retentionSec || await clusterRetention(), 0) : 0;
+  return [
+    el('p', describe(r)),
+    el('p.hint', r.archived ? 'It is archived.' : 'Only its members can see into this room. Administrators manage it if it has no owner left.'),
+    (await directory()).renderErasure({ ...r, retentionSec }),
+  ];
+}
+
+/** @param {Room} r */
+function showRoom(r) {
+  const part = el('div.parts');
+  dialog(titleOf(r), part);
+  load(part, async () => {
+    const { renderRoom } = await directory();
+    const reply = !r.importing && await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
+      if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
+    });
+    if (!reply) return renderClosed(r.id);
+    const { conversations: [c], members } = reply.listing;
+    if (part.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
+    const managers = members.some((m) => m.owner) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
+    return [
+      c.topic && el('p', { dir: 'auto' }, c.topic),
+      el('p.hint', c.archived ? 'It is archived.' : managers, (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')]),
+      renderRoom(reply.listing, () => showRoom(r)),
+    ];
+  });
+}

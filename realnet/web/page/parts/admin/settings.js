@@ -1,0 +1,138 @@
+// The settings. The server says which there are, with values and ranges, and decides about a change. This file adds only words.
+
+/** @import { Section } from './admin.js' */
+import { row, showRows } from './elements.js';
+import { askNow } from '../../net/connection.js';
+import { checkbox, dialog, el, field, formDialog, toast } from '../../lib/dom.js';
+import { runNow } from '../../net/sender.js';
+import { refreshPolicy } from '../../chat/signin.js';
+
+/**
+ * WORDS has a title and an explanation for each setting, in groups. TestPageExplainsEverySetting keeps it complete.
+ * A setting of a later server is shown with that server's own words.
+ * @type {Record<string, Record<string, string[] | undefined>>}
+ */
+const WORDS = {
+  'Signing up and in': {
+    'registration': ['Who can sign up', 'Whether new people can create an account, and need an invite for it.'],
+    'login-policy': ['Devices at a time', 'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.'],
+    'contact': ['Whom to ask', 'Shown under “Forgot your password?”, also to strangers.'],
+    'min-password': ['Shortest password', 'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.'],
+    'auth': ['Passwords', 'Whether signing in needs one. This is fixed when a cluster is made.'],
+    'max-devices': ['Devices per account', 'How many browsers and terminals one account can be signed in on.'],
+    'max-logins': ['Sign-ins per day', 'How often one account can sign in on a new device in a day.'],
+    'max-invites': ['Open invites', 'How many open invites one administrator can have.'],
+  },
+  'Messages': {
+    'max-body': ['Longest message', 'In bytes. A Latin letter takes one, other characters up to four.'],
+    'send-rate': ['Messages per second', 'How fast one account can go on writing. 0 turns off this limit and several others.'],
+    'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
+    'daily-bytes': ['Text per day', 'How many bytes one account can write in a day.'],
+    'max-queue': ['Waiting messages', 'How many can wait for somebody who is away. Then further direct messages are refused.'],
+    'take-back': ['Taking back', 'For how long authors can take a message back. Edits are always limited to a day. Only an operator can change this.'],
+    'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
+    'max-blocked': ['Blocked people', 'How many people one account can block.'],
+  },
+  'Rooms': {
+    'max-members': ['Members of a room', 'How many people one room can have.'],
+    'max-rooms': ['Active rooms per creator', 'How many of the rooms that one account has created can be active.'],
+    'max-created': ['All rooms per creator', 'How many rooms one account can create, counting archived ones.'],
+    'max-joined': ['Joined rooms', 'How many active rooms one account can join or create.'],
+    'max-added': ['People added, in all', 'How many memberships one account can make by adding people to rooms.'],
+    'max-added-person': ['Rooms per added person', 'To how many rooms one account can add the same person.'],
+    'max-added-room': ['People added to one room', 'How many people a member who is no owner can add to a room.'],
+    'cluster-rooms': ['Rooms in all', 'How many active rooms the cluster can have.'],
+    'cluster-memberships': ['Memberships in all', 'How many members all rooms can have together.'],
+  },
+  'Files': {
+    'max-file': ['Largest file', 'How large one file can be, such as 100MiB or 2GiB.'],
+    'file-quota': ['Files per account', 'How much the files of one account can take in all, such as 10GiB. With off there is no limit.'],
+    'file-quota-cluster': ['Files in all', 'How much all files can take together, such as 500GiB. With off only the disks or the bucket limit them.'],
+  },
+  'Notifications': {
+    'push': ['Push notifications', 'Whether the servers notify devices on which Parley is closed. The browsers’ push services cannot read the text. Only an operator can change this.'],
+    'push-delay': ['Time to read first', 'How long a message can be read elsewhere before it is pushed, such as 10s or 2m.'],
+    'push-hosts': ['More push services', 'Hosts that the servers send to, besides those of Google, Mozilla, Microsoft and Apple. Only an operator can change this.'],
+  },
+  'Backups': {
+    'backup-every': ['Time between backups', 'How often each server makes one: 1d is daily, 6h every six hours, off never. A server’s own schedule wins.'],
+    'backup-keep': ['Backups to keep', 'How many each server keeps. It deletes older ones.'],
+  },
+  'Other': {
+    'lease': ['Time until offline', 'For how many seconds a silent device still counts as in use.'],
+    'page-accounts': ['Names per answer', 'How many names a server sends for one request.'],
+    'page-messages': ['Messages per answer', 'How many messages a server sends for one request.'],
+  },
+};
+
+/** @type {Record<string, string | undefined>} the words for a value, by NAME=VALUE */
+const CHOICES = {
+  'registration=open': 'Anybody', 'registration=invite': 'Invited people', 'registration=closed': 'Nobody',
+  'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
+  'auth=password': 'Needed', 'auth=open': 'None',
+  'take-back=day': 'For a day', 'take-back=always': 'At any age',
+  'push=on': 'On', 'push=off': 'Off',
+};
+
+/** @param {string} digits */
+const grouped = (digits) => BigInt(digits).toLocaleString();
+
+/** @param {Received.Setting} setting @param {boolean} unlimited send-rate is 0 */
+function describe({ name, value, allowed, meaning }, unlimited) {
+  const group = Object.keys(WORDS).find((g) => Object.hasOwn(WORDS[g], name)) ?? 'Other';
+  const [title, text] = WORDS[group][name] ?? [name, meaning];
+  const range = allowed.match(/^(\d+) to (\d+)$/)?.slice(1).map(grouped).join(' to ');
+  return {
+    name, value, group, title, range, allowed,
+    text: unlimited && meaning.includes('off where send-rate is 0') ? `${text} Off while “Messages per second” is 0.` : text,
+    choices: /^(\w+, )*\w+ or \w+$/.test(allowed) ? allowed.split(/, | or /) : null,
+    fixed: meaning.endsWith('; fixed') || meaning.endsWith('only operators set it'),
+    shown: CHOICES[`${name}=${value}`] ?? (range ? grouped(value) : value || 'Not set'),
+  };
+}
+
+/** @typedef {ReturnType<typeof describe>} Setting */
+
+/** @returns {Section} */
+export function settingsSection() {
+  const groups = Object.entries(WORDS).map(([name, words]) => {
+    const list = el('ul.entries');
+    return { name, order: Object.keys(words), list, element: el('div.group', { hidden: true }, el('h3', name), list) };
+  });
+  async function update() {
+    const { settings } = (await askNow({ listSettings: {} })).settings;
+    const all = settings.map((s) => describe(s, settings.some((o) => o.name === 'send-rate' && o.value === '0')));
+    for (const { name, order, list, element } of groups) {
+      const own = all.filter((s) => s.group === name).sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
+      element.hidden = own.length === 0;
+      showRows(list, own, (s) => row(`setting-${s.name}`, () => showSetting(s), { title: s.title, text: s.text, after: el('bdi.value', s.shown) }));
+    }
+  }
+  return { content: [el('p.hint', 'A change holds at once, on all servers.'), groups.map((g) => g.element)], update };
+}
+
+/** @param {Setting} s */
+function renderField({ name, value, title, choices, range, allowed }) {
+  if (choices) {
+    return el('fieldset.choices', el('legend.unseen', title),
+      choices.map((c) => checkbox(CHOICES[`${name}=${c}`] ?? c, 'value', { type: 'radio', value: c, checked: c === value })));
+  }
+  return field('Value', 'value', { value, required: false, maxLength: 250, inputMode: range ? 'numeric' : 'text' }, range ? `From ${range}.` : `Allowed: ${allowed}.`);
+}
+
+/** @param {Setting} s */
+function showSetting(s) {
+  const text = el('p', s.text);
+  const hint = el('p.hint', 'In commands and refusals it is called ', el('code', s.name), '.');
+  if (s.fixed) return dialog(s.title, text, hint);
+  return formDialog(s.title, [text, renderField(s), hint], 'Save', async (values) => {
+    const typed = values.value.trim();
+    const value = s.range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed; // as the page writes numbers
+    await runNow({ set: { name: s.name, value } }).catch((error) => {
+      const wanted = s.range ? `The value must be a whole number from ${s.range}` : `Allowed: ${s.allowed}`;
+      throw error.code === 'E_BAD_SETTING' ? Object.assign(new Error(`Nothing was changed. ${wanted}.`), { field: 'value' }) : error;
+    });
+    toast(`“${s.title}” is saved.`);
+    refreshPolicy();
+  });
+}

@@ -1,0 +1,98 @@
+// The dialog about one's own account.
+
+import { askNow, request } from '../../net/connection.js';
+import { editProfile } from './card.js';
+import { button, checkbox, confirm, dialog, el, field, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
+import { notifying, showOnDemand } from '../../chat/on_demand.js';
+import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
+import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
+import { newPasswordField } from '../../chat/signin.js';
+import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state } from '../../lib/state.js';
+import { count } from '../../chat/text.js';
+
+const ended = new Promise((resolve) => on('ended', resolve));
+
+const passwordField = () => field('Your password', 'password', { type: 'password', autocomplete: 'current-password' });
+
+export function showAccount() {
+  const { openAuth, multiLogin } = state.hello.policy;
+  const { name, admin, guest, bot } = state.me;
+  dialog(labelOf(name),
+    el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${state.hello.clusterName}, on `, el('bdi', state.me.label),
+      '. Signing out deletes your drafts in this browser.'),
+    el('div.buttons', knowsLevel7() && button('Edit profile', editProfile), button('Notifications', showNotifications),
+      button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && !bot && button('Change password', changePassword), button('Blocked people', showBlocked),
+      !multiLogin && !guest && button('Several devices', offerSeveralDevices)),
+    el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));
+}
+
+function offerSeveralDevices() {
+  formDialog('One device at a time', el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),
+    'Allow several devices', allowSeveralDevices);
+}
+
+export async function allowSeveralDevices() {
+  if (!state.me.admin) {
+    return dialog('One device at a time', el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'),
+      el('pre', 'parleyd set login-policy multi --data DIR'));
+  }
+  const stillShown = thisDialog();
+  await run({ set: { name: 'login-policy', value: 'multi' } }); // after a sign-in, the page is not online yet
+  state.hello.policy.multiLogin = true;
+  if (stillShown()) dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
+}
+
+function showNotifications() {
+  const part = el('div');
+  dialog('Notifications', part);
+  const isShown = thisDialog();
+  load(part, async () => {
+    const loaded = await notifying();
+    if (isShown()) loaded.showNotifications();
+    return null;
+  });
+}
+
+async function showBlocked() {
+  const { names } = (await askNow({ listBlocked: {} })).page;
+  dialog('Blocked people', el('p.hint', names.length ? 'To unblock somebody, open the conversation and its Details.' : 'You have blocked nobody.'),
+    el('ul.rows', names.map((name) => el('li', el('a', { href: `#/to/${name}` }, avatarOf(name), el('span.name', nameOf(name, true)))))));
+}
+
+function changePassword() {
+  const fields = [passwordField(), newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others')];
+  formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
+    await runNow({ passwd: { closeOthers: Boolean(others) } }, passwords);
+    toast('Your password is changed.');
+  });
+}
+
+function deleteAccount() {
+  const choice = hasErasure() && el('fieldset', el('legend', 'What you wrote'),
+    checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }), checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
+    el('small.meaning', 'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.'));
+  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), choice,
+    !state.hello.policy.openAuth && passwordField()];
+  formDialog('Delete your account?', fields, 'Delete account',
+    ({ fate, ...passwords }) => leave(runNow(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords)), '.danger');
+}
+
+// signOut does not depend on a majority: without its cookie, nobody can use the device.
+async function signOut() {
+  const go = () => leave(Promise.race([runNow({ logout: {} }).catch(() => {}), sleep(5000)]));
+  const { length } = await unsentTexts();
+  return length ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go) : go();
+}
+
+/**
+ * leave removes the account's secret and texts from the browser. The feed may end before the command is answered.
+ * @param {Promise<unknown>} command
+ */
+async function leave(command) {
+  await Promise.race([command, ended]);
+  await Promise.race([notifying().then((loaded) => loaded.forgetDevice()).catch(() => {}), sleep(3000)]); // else the sign-in form does it
+  await request('DELETE', '/api/session');
+  await forgetOutbox();
+  forgetDrafts();
+  location.replace('/');
+}

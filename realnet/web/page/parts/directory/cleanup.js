@@ -1,0 +1,47 @@
+// Dialogs that clean up after somebody who made too many rooms or invitations.
+
+import { loadConversations } from '../../chat/conversations.js';
+import { el, field, formDialog, toast } from '../../lib/dom.js';
+import { runNow } from '../../net/sender.js';
+import { count } from '../../chat/text.js';
+
+/**
+ * repeat gives a command until it has nothing left to do, and adds up what it did.
+ * @param {Command} command
+ */
+async function repeat(command) {
+  const did = { rooms: 0, memberships: 0 };
+  for (;;) {
+    const { result } = await runNow(command);
+    if (!result?.seq && !result?.discarded) break;
+    did.rooms += result.seq;
+    did.memberships += result.discarded;
+  }
+  await loadConversations();
+  return did;
+}
+
+/** @param {string} typed */
+const bare = (typed) => typed.trim().replace(/^@/, '');
+
+export function leaveRooms() {
+  const fields = [
+    el('p.hint', 'You stay in the rooms in which you have written. To get back into a private room you need a new invitation.'),
+    field('Added by', 'name', { maxLength: 33, required: false }, 'Without a name, you leave the archived rooms.'),
+  ];
+  formDialog('Leave many rooms', fields, 'Leave', async ({ name }) => {
+    const did = await repeat({ leaveRooms: { invitedBy: bare(name) } });
+    toast(`You have left ${count(did.memberships, 'room')}.`);
+  });
+}
+
+export function cleanRooms() {
+  const fields = [
+    el('p.hint', 'People whom the account has added, and who have written nothing there, are taken out. This cannot be undone.'),
+    field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'), // no name would mean other rooms
+  ];
+  formDialog('Archive all rooms of an account', fields, 'Archive', async ({ name }) => {
+    const did = await repeat({ cleanRooms: { name: bare(name) } });
+    toast(`Archived ${count(did.rooms, 'room')}.`);
+  });
+}

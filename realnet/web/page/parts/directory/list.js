@@ -1,0 +1,167 @@
+// A list of people with a search field. It shows what the page knows at once, and then what a server says.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { askNow } from '../../net/connection.js';
+import { joined } from '../../chat/conversations.js';
+import { button, el, field, fill, load, reconcile, textFields, thisDialog } from '../../lib/dom.js';
+import { avatarOf, everybody, isDirectoryShort, nameOf, onPeople, personOf, updateDirectory } from '../../chat/people.js';
+import { state } from '../../lib/state.js';
+import { count, fold } from '../../chat/text.js';
+
+const STEP = 50; // rows that a list shows at first, and adds for More
+
+let redraw = () => {};
+onPeople(() => redraw());
+
+/** fitOf is lower for a better fit, and -1 for none. @param {string} typed folded @param {string} name */
+function fitOf(typed, name) {
+  const p = personOf(name);
+  const [account, shown] = [name.toLowerCase(), fold(p?.displayName ?? '')];
+  const role = p?.guest ? 'guest' : p?.admin ? 'administrator' : '';
+  return [
+    !typed || account === typed, // a display name never comes before the account of that name
+    account.startsWith(typed) || shown.startsWith(typed),
+    `${account} ${shown}`.split(/[\s._-]/).some((word) => word.startsWith(typed)),
+    typed.split(/\s+/).every((word) => `${account} ${shown} ${fold(p?.title ?? '')}`.includes(word)),
+    typed.length > 3 && role.startsWith(typed),
+    Boolean(p?.bot) && /^bots?$/.test(typed),
+  ].indexOf(true);
+}
+
+/** renderPerson is the inside of a row. @param {string} name */
+export function renderPerson(name) {
+  const p = personOf(name);
+  const about = [p?.title, p?.status].filter(Boolean).map((text, i) => [i > 0 && ' · ', el('bdi', text)]);
+  return [avatarOf(name, true), el('span.about', el('span.name', nameOf(name, true)), about.length > 0 && el('small', about))];
+}
+
+/**
+ * @typedef {object} Source
+ * @property {string} label of the field
+ * @property {(name: string) => Child} row its first control is what Enter in the field presses
+ * @property {(name: string) => unknown} [stateOf] what else a row depends on
+ * @property {(name: string) => boolean} [leaveOut]
+ * @property {boolean} [recentFirst] those with whom the user has written come first
+ */
+
+export class PeopleList {
+  #source;
+  #rows = el('ul.rows.people');
+  #status = el('small', { role: 'status' });
+  #asking = el('div.asking');
+  #more = button('More', () => this.#showMore());
+  #wanted = STEP;
+  /** @type {string[]} names from the query that every server knows */
+  #listed = [];
+  /** @type {Promise<unknown>} */
+  #loaded = Promise.resolve();
+  #isAnswered = false;
+
+  /** @param {Source} source */
+  constructor(source) {
+    this.#source = source;
+    this.field = field(source.label, 'name', { required: false, maxLength: 160, enterKeyHint: 'go' });
+    this.input = textFields(this.field)[0];
+    this.element = el('div.found', this.#rows, el('div.buttons', this.#more, this.#status), this.#asking);
+    this.input.addEventListener('input', () => this.#typed());
+    this.input.addEventListener('keydown', (event) => this.#key(event));
+    this.#rows.onkeydown = (event) => this.#move(event);
+  }
+
+  get typed() {
+    return fold(this.input.value.trim().replace(/^@/, ''));
+  }
+
+  // start is called once the list is in the dialog.
+  start() {
+    redraw = () => this.element.isConnected && this.draw();
+    this.draw();
+    this.#ask(async () => {
+      await updateDirectory(askNow);
+      await this.#askForPrefix();
+    });
+  }
+
+  /** @param {() => Promise<unknown>} question */
+  #ask(question) {
+    this.#loaded = load(this.#asking, async () => {
+      await question();
+      this.#isAnswered = true;
+      this.draw();
+      return null;
+    });
+  }
+
+  // askForPrefix finds those whom the directory in memory lacks, such as new accounts in a long one.
+  async #askForPrefix() {
+    const prefix = this.typed;
+    if (isDirectoryShort()) return;
+    const { page } = await askNow({ list: { prefix, limit: 500 } });
+    if (prefix === this.typed) this.#listed = page.names;
+  }
+
+  #typed() {
+    this.#wanted = STEP;
+    this.draw();
+    if (!isDirectoryShort()) this.#ask(() => this.#askForPrefix());
+  }
+
+  clear() {
+    this.input.value = '';
+    this.#typed();
+  }
+
+  #found() {
+    const { typed } = this;
+    const last = new Map(this.#source.recentFirst ? joined().map((c) => [c.name, c.lastIndex]) : []);
+    const { compare } = new Intl.Collator();
+    return [...new Set([...everybody().map((p) => p.name), ...this.#listed])]
+      .map((name) => ({ name, fit: fitOf(typed, name), shown: personOf(name)?.displayName || name, last: last.get(name) ?? 0 }))
+      .filter(({ name, fit }) => fit >= 0 && !this.#source.leaveOut?.(name))
+      .sort((a, b) => a.fit - b.fit || b.last - a.last || compare(a.shown, b.shown))
+      .map(({ name }) => name);
+  }
+
+  draw() {
+    const found = this.#found();
+    const { row, stateOf } = this.#source;
+    reconcile(this.#rows, found.slice(0, this.#wanted), (name) => JSON.stringify([name, personOf(name)?.title, personOf(name)?.status, stateOf?.(name)]),
+      (name) => el('li', row(name)));
+    this.#more.hidden = found.length <= this.#wanted;
+    const none = this.typed ? 'Nobody fits that.' : 'There is nobody else.';
+    const text = found.length > 0 ? count(found.length, 'person', 'people') : this.#isAnswered && none;
+    fill(this.#status, text, text && state.me.guest && `${found.length > 0 ? '.' : ''} As a guest, you see the people in your rooms.`);
+  }
+
+  #showMore() {
+    const before = this.#wanted;
+    this.#wanted += STEP;
+    this.draw();
+    this.#rows.children[before]?.querySelector('button')?.focus();
+  }
+
+  /** first waits for the server, so that the result does not depend on how fast the user types. Without a text, nobody is first. */
+  async first() {
+    const [{ typed }, isShown] = [this, thisDialog()];
+    await this.#loaded;
+    return typed && typed === this.typed && isShown() ? this.#found().at(0) : undefined;
+  }
+
+  /** @param {KeyboardEvent} event */
+  async #key(event) {
+    if (event.isComposing || event.defaultPrevented || !['Enter', 'ArrowDown'].includes(event.key)) return;
+    event.preventDefault(); // or Enter also presses the button that gets the focus back
+    if (event.key === 'ArrowDown') this.#rows.querySelector('button')?.focus();
+    else if (await this.first()) this.#rows.querySelector('button')?.click();
+  }
+
+  /** move follows Up and Down, and keeps to the column. @param {KeyboardEvent} event */
+  #move(event) {
+    const control = /** @type {HTMLElement} */ (event.target);
+    const row = control.closest('li');
+    if (!row || event.altKey || !['ArrowUp', 'ArrowDown'].includes(event.key)) return;
+    event.preventDefault();
+    const next = event.key === 'ArrowUp' ? row.previousElementSibling : row.nextElementSibling ?? row;
+    /** @type {HTMLElement} */ (next?.querySelector(control.localName) ?? next?.firstElementChild ?? this.input).focus();
+  }
+}

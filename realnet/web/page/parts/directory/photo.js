@@ -1,0 +1,55 @@
+// Sets and removes one's own photo. A change holds at once, whether or not the rest of the profile is saved.
+
+import { askNow } from '../../net/connection.js';
+import { button, clearErrors, el, fill, showError } from '../../lib/dom.js';
+import { uploading } from '../../chat/on_demand.js';
+import { askAbout, avatarOf, personOf, runLevel7 } from '../../chat/people.js';
+import { state } from '../../lib/state.js';
+
+const HINT = 'PNG, JPEG, GIF or WebP. Others see its middle, as a square.';
+
+/** @type {AbortController | null} of the last upload, which a later choice replaces. It goes on when the dialog closes */
+let upload = null;
+
+export function photoField() {
+  const status = el('small', { role: 'status' });
+  const input = el('input', { type: 'file', accept: 'image/png,image/jpeg,image/gif,image/webp', hidden: true, ariaLabel: 'Photo' });
+  const choose = button('', () => input.click());
+  const remove = button('Remove', () => change('Your photo is removed.', () => runLevel7({ setPhoto: { file: 0 } })), '.quiet');
+
+  /** @param {string} text */
+  function draw(text) {
+    const hadFocus = document.activeElement === remove;
+    remove.hidden = !personOf(state.me.name)?.photo;
+    fill(choose, remove.hidden ? 'Add a photo' : 'Change photo');
+    fill(status, text);
+    if (hadFocus && remove.hidden) choose.focus();
+  }
+
+  /** @param {string} done @param {(signal: AbortSignal) => Promise<unknown>} action */
+  async function change(done, action) {
+    upload?.abort();
+    const { signal } = upload = new AbortController();
+    clearErrors();
+    try {
+      await action(signal);
+      await askAbout([state.me.name], askNow).catch(() => {}); // or the next refresh shows it
+      if (!signal.aborted) draw(done);
+    } catch (error) {
+      if (signal.aborted) return;
+      draw(HINT);
+      showError(/** @type {Error} */ (error));
+    }
+  }
+
+  input.onchange = () => {
+    const [file] = input.files ?? [];
+    input.value = ''; // so that the same file can be chosen again
+    if (!file) return;
+    const bar = el('progress', { ariaLabel: 'Upload' });
+    fill(status, 'Uploading… ', bar);
+    change('Your photo is saved.', async (signal) => (await uploading()).setPhoto(file, { signal, onprogress: (/** @type {number} */ part) => { bar.value = part; } }));
+  };
+  draw(HINT);
+  return el('div.photo', avatarOf(state.me.name), el('div', el('div.buttons', choose, remove), status), input);
+}

@@ -1,0 +1,169 @@
+// Dialogs about conversations: finding rooms, and the details of one.
+// Each opens at once, and none waits for a connection: the user may be writing by the time that it is back.
+
+/** @import { Alerts, Conversation } from '../../chat/conversations.js' */
+/** @import { Op } from '../../chat/rooms.js' */
+import { askNow } from '../../net/connection.js';
+import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
+import { showCard } from './card.js';
+import { chooseOne } from './choosing.js';
+import { cleanRooms, leaveRooms } from './cleanup.js';
+import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './room_settings.js';
+import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, load, thisDialog } from '../../lib/dom.js';
+import { grant } from '../../chat/namesake.js';
+import { administration, notifying } from '../../chat/on_demand.js';
+import { avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from '../../chat/people.js';
+import { changeRoom } from '../../chat/rooms.js';
+import { runNow } from '../../net/sender.js';
+import { isRoom, knowsLevel7, on, state } from '../../lib/state.js';
+import { count } from '../../chat/text.js';
+
+const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
+
+/** @param {string} name */
+const cardButton = (name) => button([avatarOf(name, true), el('span.name', nameOf(name, true))], () => showCard(name), '.quiet');
+
+export function browseRooms() {
+  const list = el('ul.rows');
+  const more = el('div');
+  /** @param {string} after @returns {Promise<void>} */
+  const loadPage = (after) => load(more, async () => {
+    const { listing } = await askNow({ listRooms: { after, limit: 100 } });
+    list.append(...listing.conversations.map((c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', headingOf(c)),
+      el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
+        c.topic && [' · ', el('bdi', c.topic)])))));
+    return listing.more && button('More', () => loadPage(listing.conversations.at(-1)?.name ?? ''));
+  });
+  dialog('Rooms', el('div.buttons', !state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms),
+    state.me.admin && button('Clean up', cleanRooms)), list, more);
+  return loadPage('');
+}
+
+export function createRoom() {
+  const fields = [roomNameField(), topicField(), checkbox('Private: only members see it', 'closed')];
+  formDialog('Create a room', fields, 'Create', async ({ name, topic, closed }) => {
+    const isShown = thisDialog();
+    const { result } = await changeRoom('CREATE', { name: roomName(name) }, { topic, private: Boolean(closed) }).catch(explainName(roomName(name)));
+    if (result && isShown()) location.hash = linkTo(result.conversation);
+  });
+}
+
+/** @param {Conversation} c */
+export const showDetails = (c) => (isRoom(c) ? roomDetails(c) : c.group ? groupDetails(c) : personDetails(c));
+
+/** @type {Record<Alerts, [label: string, meaning: string]>} */
+const ALERTS = {
+  '': ['Default', 'Mentions and followed threads notify you. All messages count as unread.'],
+  all: ['All messages', 'All messages notify you. Replies in a thread do if you follow it, or are mentioned.'],
+  mentions: ['Mentions only', 'Mentions and followed threads notify you. Only mentions count as unread.'],
+  mute: ['Mute', 'Nothing notifies you, and nothing counts as unread.'],
+};
+
+let showAlerts = () => {}; // in the last dialog that has the choice
+on('counted', () => showAlerts());
+
+/** @param {Received.Summary} c */
+function alertChoice(c) {
+  const chosen = () => alertsOf(c.id) || (isRoom(c) ? '' : 'all');
+  const offered = /** @type {Alerts[]} */ ([isRoom(c) ? [''] : [], 'all', isRoom(c) || c.group || chosen() === 'mentions' ? 'mentions' : [], 'mute'].flat());
+  /** @param {Alerts} value */
+  const choose = (value) => notifying().then((loaded) => loaded.setAlerts(c.id, value)).finally(showAlerts);
+  const meaning = el('small.meaning');
+  const node = el('fieldset', el('legend', 'Notify and count'),
+    offered.map((value) => checkbox(ALERTS[value][0], 'alerts', { type: 'radio', value, onchange: () => choose(value) })), meaning);
+  showAlerts = () => {
+    for (const input of node.querySelectorAll('input')) input.checked = input.value === chosen();
+    fill(meaning, ALERTS[chosen()][1]);
+  };
+  showAlerts();
+  return node;
+}
+
+/** @param {Received.Summary} room as the page knows it, which is shown until a server answers @returns {Promise<void>} */
+function roomDetails(room) {
+  const topic = el('p', { dir: 'auto' }, room.topic);
+  const rest = el('div.parts');
+  dialog(titleOf(room), topic, room.member && alertChoice(room), rest);
+  return load(rest, async () => {
+    const { listing } = await askNow({ listMembers: { room: { id: room.id } } });
+    const [c] = listing.conversations;
+    fill(topic, c.topic);
+    if (topic.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
+    return renderRoom(listing, () => roomDetails(c));
+  });
+}
+
+/** @param {Conversation} c */
+function groupDetails(c) {
+  const rest = el('div.parts');
+  const text = c.archived ? 'One of its people has gone, so this group is closed.' : 'The people of a group do not change. With other people, you begin another group.';
+  const leave = () => confirm('Leave this group?', 'You will not see its messages again.', 'Leave', () => changeRoom('LEAVE', c));
+  dialog('Group', el('p.hint', text), c.id && [alertChoice(c), renderRetention(c)], c.archived && el('div.buttons', button('Leave', leave)), rest);
+  return load(rest, async () => {
+    const names = c.id ? (await askNow({ listMembers: { room: { id: c.id } } })).listing.members.map((m) => m.name) : [...othersIn(c), state.me.name];
+    return [el('h3', count(names.length, 'member')), el('ul.rows', names.map((name) => el('li', cardButton(name))))];
+  });
+}
+
+/** renderRoom shows a room's actions, settings and members. @param {Received.Listing} listing @param {() => unknown} showAgain after a change */
+export function renderRoom(listing, showAgain) {
+  const { conversations: [c], members } = listing;
+  const title = titleOf(c);
+  const isManager = c.owner || (state.me.admin && !members.some((m) => m.owner));
+  const manages = isManager && !c.archived;
+  /** @param {Op} op @param {Sent.ChangeRoom} fields */
+  const change = (op, fields) => async () => {
+    const isShown = thisDialog();
+    await changeRoom(op, c, fields);
+    if (isShown()) await showAgain();
+  };
+  const inside = new Set(members.map((m) => m.name));
+  const add = () => chooseOne(`Add to ${title}`, (user) => inside.has(user),
+    (user) => grant(user, `Add to ${title}`, change('INVITE', { user })));
+  const setTopic = () => formDialog(`Topic of ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
+  const archive = () => confirm(`Archive ${title}?`,
+    'Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.', 'Archive',
+    () => changeRoom('ARCHIVE', c));
+  const leave = () => confirm(`Leave ${title}?`, c.private || state.me.guest ? 'You will not see its messages again.' : 'It disappears from your list.', 'Leave',
+    () => changeRoom('LEAVE', c));
+  /** @param {string} user */
+  const remove = (user) => confirm(`Remove ${labelOf(user)} from ${title}?`,
+    c.private && !c.sharedHistory ? `${labelOf(user)} loses all of its messages. Being added again does not bring them back.`
+      : `${labelOf(user)} ${c.private || personOf(user)?.guest ? 'cannot read the room any more' : 'can still read the room, and join it again'}.`,
+    'Remove', change('REMOVE', { user }));
+  /** @param {string} user */
+  const demote = (user) => (user !== state.me.name ? change('ROLE', { user })()
+    : confirm(`Stop being an owner of ${title}?`, 'Only somebody who manages the room can make you an owner again.', 'Make member', change('ROLE', { user })));
+  return [
+    el('div.buttons', c.member && !c.archived && !state.me.guest && button('Add people', add), manages && [button('Set topic', setTopic), button('Archive', archive)],
+      c.member && button('Leave', leave)),
+    knowsLevel7() && renderSettings(listing, isManager && !state.me.guest, showAgain),
+    el('h3', count(members.length, 'member')),
+    el('ul.rows.members', members.map((m) => el('li', cardButton(m.name), m.owner && el('small', 'owner'), manages && el('span.changes',
+      m.owner ? button('Make member', () => demote(m.name), '.quiet')
+        : button('Make owner', () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })), '.quiet'),
+      m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet'))))),
+  ];
+}
+
+/** @param {Conversation} c */
+function personDetails(c) {
+  const rest = el('div.parts');
+  const account = state.me.admin && c.partner !== state.me.uid && isWritable(c) && el('div.parts');
+  const card = personOf(c.name) && el('div.buttons', button('View profile', () => showCard(c.name)));
+  dialog(titleOf(c), card, c.id && [alertChoice(c), renderRetention(c)], rest, account);
+  if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
+  if (account) load(account, async () => [el('h3', 'As an administrator'), await (await administration()).manageAccount(c.name, c.partner)]);
+  const isShown = thisDialog();
+  return load(rest, async () => {
+    const blocked = (await askNow({ listBlocked: {} })).page.names.includes(c.name);
+    const toggle = async () => {
+      await runNow(blocked ? { unblock: { name: c.name } } : { block: { name: c.name } });
+      await Promise.all([loadConversations(), isShown() && personDetails(c)]);
+    };
+    return [
+      el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
+      el('div.buttons', button(blocked ? 'Unblock' : 'Block', toggle)),
+    ];
+  });
+}

@@ -1,0 +1,69 @@
+// Reporting and removing a message, and the number of open reports that administrators see.
+
+/** @import { Text } from '../../chat/attachments.js' */
+import { renderBrief } from '../../chat/attachments.js';
+import { ask } from '../../net/connection.js';
+import { $, confirm, el, field, fill, formDialog, toast } from '../../lib/dom.js';
+import { nameOf, oneLine } from '../../chat/people.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { hasErasure, on, state } from '../../lib/state.js';
+import { utf8 } from '../../chat/text.js';
+
+/** @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject a message. name: of its author */
+
+const MAX_REASON = 500; // bytes
+const COUNT_MS = 60000; // no event tells that another administrator has closed a report
+
+/** @param {Subject} m */
+const renderSubject = (m) => el('p.quote.moderated', el('b', nameOf(m.name)), ' ', renderBrief(m, '…'));
+
+/** @param {Subject} m */
+export function report(m) {
+  const fields = [
+    renderSubject(m),
+    el('p', 'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. '
+      + 'The author is not told, unless they are an administrator.'),
+    field('Reason (optional)', 'reason', { required: false, maxLength: MAX_REASON, autocapitalize: 'sentences', spellcheck: true }),
+  ];
+  formDialog('Report this message?', fields, 'Report', async (values) => {
+    const reason = oneLine(values.reason);
+    const bytes = utf8(reason).length;
+    if (bytes > MAX_REASON) throw Object.assign(new Error(`This reason has ${bytes} bytes. It can have ${MAX_REASON}.`), { field: 'reason' });
+    await runNow({ reportMessage: { in: { id: m.conversation }, seq: m.seq, reason } }, null, aboutMessage(m));
+    toast('The message is reported to the administrators.');
+  });
+}
+
+/** @param {Subject} m */
+export function remove(m) {
+  confirm('Remove this message?', 'It is erased for everybody, with its files and reactions, and readers see that you have removed it. That cannot be undone.',
+    'Remove', () => runNow({ removeMessage: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)).then(countReports));
+  $('dialog').querySelector('form')?.prepend(renderSubject(m));
+}
+
+const newBadge = () => el('span.badge.mention.reported', { hidden: true });
+const menuBadge = $('administration').appendChild(newBadge());
+export const reportsBadge = newBadge(); // parts/admin/admin.js gives it its place
+let isCounted = false; // the badges are those of an administrator
+
+/** @param {number} open */
+export function showOpenReports(open) {
+  for (const badge of [menuBadge, reportsBadge]) {
+    fill(badge, open && [el('span.unseen', ', '), `${open}`, el('span.unseen', open === 1 ? ' open report' : ' open reports')]).hidden = open === 0;
+  }
+  $('open-menu').classList.toggle('reported', open > 0);
+}
+
+// countReports asks for a page behind all reports, which has only their number. After a failure the old one stays.
+function countReports() {
+  isCounted = state.me.admin && hasErasure();
+  if (!isCounted) showOpenReports(0);
+  else if (state.online) ask({ listReports: { after: Number.MAX_SAFE_INTEGER } }).then(({ reports }) => showOpenReports(reports.open), () => {});
+}
+
+on('listed', countReports);
+on('erased', countReports);
+on('counted', () => isCounted !== (state.me.admin && hasErasure()) && countReports()); // the role has changed
+on('push', ({ message }) => (message?.author === 0 || message?.removedBy) && countReports()); // 0: the line in #parley
+setInterval(() => document.hidden || countReports(), COUNT_MS);
+countReports();

@@ -1,0 +1,150 @@
+// Where the bytes of a file come from: the server that the page uses, and the next one if that fails.
+//
+// An image or a player does not say why it has failed. So the page asks for the same address itself, and reads the answer.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { el } from '../../lib/dom.js';
+import { explain } from '../../net/refusals.js';
+import { chosenServer, findServer } from '../../net/servers.js';
+import { on, sleep } from '../../lib/state.js';
+
+/** @typedef {HTMLImageElement | HTMLMediaElement} Target */
+
+export const DOWNLOAD = 'M10 3v10M6 9.5l4 4 4-4M4 17h12';
+
+const ATTEMPTS = 3;
+const ANSWER_MS = 60000; // a server may have to fetch the file first. The watch on the socket notices a frozen one much sooner
+
+/** @type {WeakMap<Element, {path: string, repeated: boolean}>} repeated: it has failed once at a server that has the file */
+const sources = new WeakMap();
+/** @type {Map<AbortController, string>} the requests of ask that wait, and their addresses */
+const asking = new Map();
+/** @type {Set<string>} the addresses that images and players have had, which the browser may have in its cache */
+const fetched = new Set();
+/** @type {Promise<unknown> | null} one search serves all the pictures that have failed */
+let leaving = null;
+
+/** @type {Record<string, string | undefined>} */
+const TEXTS = {
+  E_FILE_LOST: 'This file is lost: no server has a copy. An operator may find one in a backup.',
+  E_NO_SUCH_FILE: 'This file is no longer available. Its message was taken back or erased, or you may not see it any more.',
+  E_BUCKET: 'The servers cannot reach the bucket that has this file. Try again later.',
+  E_OFFLINE: 'No server answers, so the file cannot be loaded. Try again later.',
+};
+
+// Unavailable says why no server has sent a file.
+export class Unavailable extends Error {
+  /** @param {{code: string, why?: string}} refusal */
+  constructor(refusal) {
+    super(refusal.code === 'E_BUCKET' && refusal.why ? `${TEXTS.E_BUCKET} (${refusal.why})` : TEXTS[refusal.code] ?? explain(refusal.code, refusal));
+    this.code = refusal.code;
+  }
+}
+
+/** @param {string} path behind /api/files/ */
+const urlOf = (path) => `${chosenServer().address}/api/files/${path}`;
+
+/** isFinal says that no other server would send the file either. @param {string} code */
+export const isFinal = (code) => code === 'E_FILE_LOST' || code === 'E_NO_SUCH_FILE';
+
+/** ask gives a server's refusal, or null if it has the bytes. With 415 it has them, but can make no preview. @param {string} url */
+async function ask(url) {
+  const stop = new AbortController();
+  const late = setTimeout(() => stop.abort(), ANSWER_MS);
+  asking.set(stop, url);
+  try {
+    const answer = await fetch(url, { credentials: 'include', cache: 'no-store', signal: stop.signal });
+    if (answer.ok || answer.status === 415) return null;
+    const { code, why } = await answer.json();
+    return { code: code || 'E_UNAVAILABLE', why, status: answer.status };
+  } catch {
+    return { code: 'E_OFFLINE', status: 0 };
+  } finally {
+    clearTimeout(late);
+    asking.delete(stop);
+    stop.abort();
+  }
+}
+
+/** reach gives the address at which a server sends a file now, or throws Unavailable. @param {string} path */
+async function reach(path) {
+  for (let attempt = 1; ; attempt++) {
+    const url = urlOf(path);
+    const refusal = await ask(url);
+    if (!refusal) return url;
+    if (isFinal(refusal.code) || refusal.code === 'E_BUCKET' || attempt === ATTEMPTS) throw new Unavailable(refusal);
+    if (urlOf(path) === url && refusal.status !== 429) await (leaving ??= findServer(true).finally(() => { leaving = null; }));
+    if (urlOf(path) === url) await sleep(1000 * attempt); // a proxy may choose another server by then
+  }
+}
+
+/** point gives a node its address. A player goes on where it was. @param {Target} node @param {string} url */
+function point(node, url, playing = node instanceof HTMLMediaElement && !node.paused) {
+  const place = node instanceof HTMLMediaElement && { currentTime: node.currentTime, playbackRate: node.playbackRate };
+  node.src = url;
+  fetched.add(url);
+  if (place && place.currentTime) Object.assign(node, place);
+  if (playing && node instanceof HTMLMediaElement) node.play().catch(() => {}); // the user can start it again
+}
+
+/**
+ * loadInto lets an image or a player show a file.
+ * @template {Target} T @param {T} node @param {string} path
+ * @param {(code: string) => unknown} failed is called if no server helps. Without a code the bytes are there, but cannot be shown
+ */
+export function loadInto(node, path, failed) {
+  const source = { path, repeated: false };
+  sources.set(node, source);
+  node.crossOrigin = 'use-credentials'; // other servers of the cluster answer only requests with CORS
+  node.onerror = async () => {
+    const [before, playing] = [node.src, node instanceof HTMLMediaElement && !node.paused];
+    const found = await reach(path).catch((/** @type {Unavailable} */ error) => error);
+    if (node.src !== before) return; // it has followed the page to another server meanwhile
+    if (found instanceof Unavailable) return void failed(found.code);
+    if (found === before && source.repeated) return void failed('');
+    source.repeated = found === before;
+    point(node, found, playing);
+  };
+  node.src = urlOf(path);
+  fetched.add(urlOf(path));
+  return node;
+}
+
+/**
+ * downloadLink finds a server that sends the file before the browser follows it. Otherwise a refusal would be saved, or replace the page.
+ * @param {Received.File} f @param {Child[]} content
+ */
+export function downloadLink(f, ...content) {
+  const path = `${f.key}?download`;
+  const link = el('a', { href: urlOf(path), download: f.name }, content);
+  link.onpointerenter = link.onfocus = () => { link.href = urlOf(path); }; // for the browser's own menu
+  link.onclick = async (event) => {
+    event.preventDefault();
+    if (link.ariaBusy) return;
+    link.ariaBusy = 'true';
+    const href = await reach(path).finally(() => { link.ariaBusy = null; });
+    el('a', { href, download: f.name }).click();
+  };
+  return link;
+}
+
+/** evict is for a file that is erased. A page cannot delete from the browser's cache, but a server's refusal replaces what is there. @param {string} key */
+export function evict(key) {
+  for (const url of fetched) {
+    if (!url.includes(`/api/files/${key}`)) continue;
+    fetched.delete(url);
+    fetch(url, { credentials: 'include', cache: 'reload' }).catch(() => fetched.add(url));
+  }
+}
+
+// A frozen server causes no error. When the page has left it, all that is not loaded yet follows.
+on('online', () => {
+  for (const [stop, url] of asking) if (!url.startsWith(urlOf(''))) stop.abort();
+  for (const node of /** @type {NodeListOf<Target>} */ (document.querySelectorAll('img, audio, video'))) {
+    const source = sources.get(node);
+    if (!source) continue;
+    source.repeated = false;
+    const isLoaded = node instanceof HTMLImageElement && node.complete && node.naturalWidth > 0;
+    if (!isLoaded && node.src !== urlOf(source.path)) point(node, urlOf(source.path));
+  }
+});

@@ -1,0 +1,166 @@
+// The list that opens in a composer after @, # and :. It follows the text and not the keys, of which on-screen keyboards tell nothing.
+
+/** @import { Conversation } from '../../chat/conversations.js' */
+/** @import { Option } from './list.js' */
+import { el } from '../../lib/dom.js';
+import { byName, emojiNamed, loadEmoji } from '../../chat/emoji.js';
+import { OptionList, ROWS, complete } from './list.js';
+import { Directory, EXACT } from './names.js';
+
+/** @typedef {{sign: string, part: string, start: number}} Begun */
+
+// Input methods write the signs in full width. A colon must begin a word, or each "10:30" and "note:" would open a list.
+const BEGUN = /(?:(?<![A-Za-z0-9])[@＠]|(?<![\w&/#])[#＃]|(?<![^\s([])[:：])[\p{L}\p{M}\p{N}_.+-]{0,80}$/u;
+
+/** begunIn gives the name that ends at the caret. There is none in code or in a link. @param {HTMLTextAreaElement} input @returns {Begun | null} */
+function begunIn({ value, selectionStart, selectionEnd }) {
+  const fences = value.slice(0, selectionEnd).split('```');
+  const line = fences.at(-1)?.split('\n').at(-1) ?? '';
+  const [begun] = line.slice(-200).match(BEGUN) ?? [];
+  const isCode = fences.length % 2 === 0 || line.split('`').length % 2 === 0;
+  if (!begun || selectionStart !== selectionEnd || isCode || /:\/\/|\bwww\./i.test(line.split(/\s/).at(-1) ?? '')) return null;
+  return { sign: begun[0].normalize('NFKC'), part: begun.slice(1), start: selectionEnd - begun.length };
+}
+
+export class Suggestions {
+  #input;
+  #conversation;
+  #list;
+  /** @type {Begun | null} null while the list is closed */
+  #begun = null;
+  /** @type {Directory | null} */
+  #directory = null;
+  /** @type {Promise<void> | null} */
+  #findingEmoji = null;
+  #dismissed = -1; // where the name starts whose list the user has closed
+  #isComposing = false;
+
+  /** @param {HTMLTextAreaElement} input @param {() => Conversation} conversation */
+  constructor(input, conversation) {
+    this.#input = input;
+    this.#conversation = conversation;
+    this.#list = new OptionList(input, (option) => this.#take(option));
+    input.form?.before(this.#list.element);
+    input.addEventListener('input', (event) => {
+      this.#isComposing = /** @type {InputEvent} */ (event).isComposing;
+      this.#open();
+    });
+    input.addEventListener('compositionend', () => { this.#isComposing = false; });
+    input.addEventListener('beforeinput', (event) => { // the Enter of an on-screen keyboard
+      if (event.inputType === 'insertLineBreak' && event.cancelable && this.#enter()) event.preventDefault();
+    });
+    input.addEventListener('blur', () => this.close());
+    document.addEventListener('selectionchange', () => this.#begun && this.#update());
+    visualViewport?.addEventListener('resize', () => this.#fit());
+    if (document.activeElement === input) this.#open();
+  }
+
+  close() {
+    this.#begun = this.#directory = this.#findingEmoji = null;
+    this.#dismissed = -1;
+    this.#list.close();
+  }
+
+  /** takes says whether the list has used a key. @param {KeyboardEvent} event */
+  takes(event) {
+    const { key } = event;
+    const start = this.#begun?.start ?? -1;
+    if (event.shiftKey || event.altKey || event.ctrlKey || event.metaKey) {
+      if (key === 'Enter') this.close();
+      return false;
+    }
+    if (key === 'Enter') return this.#enter();
+    if (key === 'Tab') return this.tab();
+    if (key !== 'Escape') return this.#list.move(event);
+    const wasShown = this.#list.options.length > 0;
+    this.close();
+    this.#dismissed = start;
+    return wasShown;
+  }
+
+  // tab takes an option. If there is none yet, it waits for those that are on their way.
+  tab() {
+    const { value } = this.#input;
+    const takeFirst = () => this.#input.value === value && this.#take(this.#list.active ?? this.#list.options[0]);
+    const coming = this.#findingEmoji ?? (this.#directory?.isAsking && this.#directory.answered());
+    if (this.#list.options.length > 0) return takeFirst();
+    if (coming) coming.then(takeFirst);
+    return Boolean(coming);
+  }
+
+  // enter leaves the key to the composer if the name is whole already, so "thanks @bob" is sent at once.
+  #enter() {
+    const { active } = this.#list;
+    const typed = this.#begun && this.#input.value.slice(this.#begun.start, this.#input.selectionEnd);
+    if (active && active.text.toLowerCase() !== typed?.toLowerCase()) return this.#take(active);
+    this.close();
+    return false;
+  }
+
+  /** @param {Option} [option] */
+  #take(option) {
+    const begun = begunIn(this.#input);
+    if (option && begun) complete(this.#input, begun.start, option.text, this.#isComposing);
+    return Boolean(option && begun);
+  }
+
+  #open() {
+    this.#begun = begunIn(this.#input);
+    this.#list.typed();
+    if (this.#begun?.start === this.#dismissed) this.#begun = null;
+    else this.#update();
+  }
+
+  #update() {
+    const begun = begunIn(this.#input);
+    if (!begun || begun.start !== this.#begun?.start) return this.close();
+    this.#begun = begun;
+    this.#dismissed = -1;
+    if (begun.sign === ':') return this.#showEmoji(begun.part);
+    const directory = this.#directory ??= new Directory(() => {
+      if (this.#begun) this.#update();
+    });
+    const names = begun.sign === '@' ? directory.people(begun.part, this.#conversation()) : directory.rooms(begun.part);
+    const exact = names.find((n) => n.fit === EXACT);
+    const shown = names.filter((n, i) => n === exact || i < (exact && names.indexOf(exact) >= ROWS ? ROWS - 1 : ROWS));
+    const options = shown.map((n) => ({ ...n, href: undefined, unread: 0 }));
+    const likely = /^\d+$/.test(begun.part) ? undefined : options.find((o) => !o.weak); // so that Enter sends "fixed in #2"
+    this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : likely);
+  }
+
+  // showEmoji makes none active before the second character, so that Enter sends ":D" and "voici :".
+  /** @param {string} part */
+  #showEmoji(part) {
+    const name = part.normalize('NFKC').toLowerCase();
+    /** @type {Promise<void>} */
+    const finding = this.#findingEmoji = (name ? findEmoji(name, ROWS) : usualEmoji()).then((found) => {
+      if (this.#findingEmoji !== finding) return;
+      this.#findingEmoji = null;
+      const options = found.map((e) => ({ text: `:${e.name}:`, label: `:${e.name}:`, icon: () => el('span.picture', e.emoji) }));
+      this.#show('Emoji', options, name.length > 1 && found[0]?.name.startsWith(name) ? options[0] : undefined);
+    });
+  }
+
+  /** @param {string} name @param {Option[]} options @param {Option} [usual] */
+  #show(name, options, usual) {
+    this.#fit();
+    this.#list.show(name, options, usual);
+  }
+
+  // fit keeps the list on the part of the screen that a keyboard leaves.
+  #fit() {
+    const { element } = this.#list;
+    element.style.setProperty('--above', `${element.getBoundingClientRect().top - (visualViewport?.offsetTop ?? 0)}px`);
+  }
+}
+
+const usualEmoji = async () => (await Promise.all(['+1', 'smile', 'joy', 'heart', 'tada', 'eyes', 'pray', 'white_check_mark'].map((name) => findEmoji(name, 1)))).flat();
+
+/** findEmoji gives each emoji once. Names that begin with part come first, and short ones. @param {string} part */
+async function findEmoji(part, limit = 8) {
+  await loadEmoji();
+  const rank = (/** @type {string} */ name) => name.length + (name.startsWith(part) ? 0 : 100);
+  const names = [...byName.keys()].filter((name) => name.includes(part)).sort((a, b) => rank(a) - rank(b));
+  const seen = new Set();
+  return names.map((name) => ({ name, emoji: emojiNamed(name) })).filter(({ emoji }) => !seen.has(emoji) && seen.add(emoji)).slice(0, limit);
+}

@@ -1,0 +1,186 @@
+// Searching, and the hits in the search dialog.
+
+/** @import { Values } from '../../lib/dom.js' */
+import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
+import { askNow, request } from '../../net/connection.js';
+import { linkTo, pushedMessage } from '../../chat/conversations.js';
+import { button, checkbox, el, fill, textFields, theDialog } from '../../lib/dom.js';
+import { fetchAgain } from '../../chat/drafts.js';
+import { titleOf } from '../../chat/people.js';
+import { linkToMessage } from '../../chat/places.js';
+import { Refusal, explain } from '../../net/refusals.js';
+import { renderOrigin } from '../../chat/row.js';
+import { knowsLevel7, on, sleep, state } from '../../lib/state.js';
+import { count } from '../../chat/text.js';
+
+const SNIPPET = 240; // characters
+const MATCHES_MS = 1500; // so long hits wait for their highlights
+const MAY_FILTER = /(from|in|before|after):/i; // spares most searches a request
+
+// The results stay while the dialog is closed, so that the user can go through them one by one, also without a connection.
+const status = el('p.hint', { role: 'status' });
+const hits = el('ul.rows.hits', { onkeydown: moveFocus });
+const more = el('div.buttons');
+const results = el('div.parts.results', status, hits, more);
+/** @type {Sent.Search} the last one that was asked for; answers to others are dropped */
+let newest = {};
+/** @type {HTMLElement | null} the hit that the user has followed */
+let followed = null;
+let typed = ''; // what newest was made of
+let place = ''; // the conversation to which the checkbox has narrowed it
+/** @type {WeakMap<Element, Received.Message>} by its row in hits */
+const messages = new WeakMap();
+let erasures = 0; // how many the page has heard of. Hits that have waited for their highlights meanwhile are asked for again
+
+export const lastWords = () => typed;
+
+// searchParts gives what the dialog shows of the search.
+export function searchParts() {
+  const here = state.open && !state.open.archived && state.open.name;
+  if (place && place !== here) clearResults();
+  setTimeout(() => followed?.scrollIntoView({ block: 'nearest' }));
+  recheckHits();
+  return { onlyHere: here ? checkbox(`Only in ${titleOf(state.open ?? { name: here })}`, 'in', { value: here, checked: place === here }) : '', results };
+}
+
+/** @param {Values} values of the dialog's form */
+export async function search({ words, in: here = '' }) {
+  if (!state.online) throw new Refusal('E_OFFLINE');
+  clearResults();
+  const mine = newest;
+  const query = MAY_FILTER.test(words) ? await readFilters(words) : { words };
+  if (newest !== mine) return;
+  [typed, place] = [words, query.in ? '' : here];
+  const box = theDialog().querySelector('[name=in]');
+  if (box instanceof HTMLInputElement && !place) box.checked = false;
+  await load({ ...query, in: query.in || here });
+}
+
+// needFilters refuses where a server of version 0.2 would ignore the filters, and find too much.
+function needFilters() {
+  if (!knowsLevel7()) throw new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
+}
+
+/**
+ * readFilters has a server take the text apart, because only it has the rules. Its days are in UTC, and become the browser's here.
+ * @param {string} words @returns {Promise<Sent.Search>}
+ */
+async function readFilters(words) {
+  needFilters();
+  const answer = await request('POST', '/api/filters', { words, now: Date.now() - new Date().getTimezoneOffset() * 60000 });
+  if (!answer.search) throw new Error(answer.code === 'E_BAD_REQUEST' ? answer.why : explain(answer.code, answer));
+  /** @param {number} ms */
+  const local = (ms) => ms && Math.max(1, new Date(`${new Date(ms).toISOString().split('T')[0]}T00:00`).getTime());
+  return { ...answer.search, since: local(answer.search.since), until: local(answer.search.until) };
+}
+
+function clearResults() {
+  newest = {};
+  place = '';
+  for (const node of [status, hits, more]) fill(node);
+}
+
+/** @param {Sent.Search} query @returns {Promise<void>} */
+async function load(query) {
+  newest = query;
+  const { found, index } = await askNow({ search: query });
+  if (query.from || query.since || query.until) needFilters(); // another server may have answered
+  const before = erasures;
+  const texts = found.hits.map((hit) => hit.message?.body ?? '');
+  const matches = await Promise.race([findMatches(query.words ?? '', texts), sleep(MATCHES_MS)]) ?? [];
+  if (newest !== query) return;
+  if (erasures !== before) return load(query);
+  hits.append(...found.hits.map((hit, i) => renderHit(hit, matches[i] ?? [])));
+  fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : `No ${found.next ? 'recent ' : ''}message matches.`,
+    found.indexed < index && ' The index is catching up; newer messages may be missing.');
+  fill(more, found.next && button('Older messages', () => load({ ...query, before: found.next })));
+}
+
+/** moveFocus lets Up and Down go through the field and the hits. @param {KeyboardEvent} event */
+export function moveFocus(event) {
+  const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+  if (!step || event.isComposing || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
+  event.preventDefault();
+  const stops = [...textFields(theDialog()), ...hits.querySelectorAll('a')];
+  stops[Math.max(0, stops.findIndex((stop) => stop === event.target)) + step]?.focus();
+}
+
+hits.onclick = (event) => { followed = /** @type {Element} */ (event.target).closest('a'); };
+
+/** @param {Received.Message} m */
+function showEdited(m) {
+  const link = hits.querySelector(`a[href="${linkToMessage(m)}"]`);
+  if (link) fill(link, link.firstChild, m.body ? renderFound(m, []) : el('bdi', whyNoText(m)));
+}
+
+// recheckHits is for edits of which no event has told: the page was offline, or the user has not joined the room.
+async function recheckHits() {
+  for (const row of [...hits.children]) {
+    const old = theDialog().open && row.parentNode && messages.get(row);
+    const m = old && await fetchAgain(old.conversation, old).catch(() => undefined);
+    if (old && m && m.edited > old.edited) showEdited(m);
+  }
+}
+
+// The results show no text that was changed or taken back, or that the account may not see any more.
+on('push', (push) => {
+  const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
+  if (m) showEdited(m);
+});
+on('listed', () => results.isConnected && recheckHits());
+on('changed', (c) => c.gone && hits.querySelector(`a[href^="${linkTo(c.id)}/"]`) && clearResults());
+on('erased', (isErased) => {
+  erasures++;
+  const gone = [...hits.children].filter((row) => {
+    const m = messages.get(row);
+    return m && isErased(m);
+  });
+  for (const row of gone) row.remove();
+  if (gone.length > 0) fill(status, `${count(hits.childElementCount, 'message')}. Others were erased.`);
+});
+
+/**
+ * findMatches asks the server where the words stand in each text, because only it has the rules. Hits are shown without, too.
+ * @param {string} words @param {string[]} texts
+ * @returns {Promise<[number, number][][]>}
+ */
+async function findMatches(words, texts) {
+  try {
+    return (words && texts.length > 0 && (await request('POST', '/api/matches', { words, texts })).matches) || [];
+  } catch {
+    return [];
+  }
+}
+
+/** @param {Received.Hit} hit @param {[number, number][]} matches */
+function renderHit(hit, matches) {
+  const m = hit.message;
+  if (!m) return '';
+  const row = el('li', el('a.stack', { href: linkToMessage(m) }, renderOrigin(hit, m), renderFound(m, matches)));
+  messages.set(row, { ...m, body: '', files: [] });
+  return row;
+}
+
+/** renderFound shows a part of the text, and the names of the files. @param {Received.Message} m @param {[number, number][]} matches in its body */
+function renderFound(m, matches) {
+  const text = textOf(m);
+  /** @param {number} at */
+  const betweenCharacters = (at) => ((text.codePointAt(at - 1) ?? 0) > 0xffff ? at + 1 : at);
+  const first = matches.find(([start]) => start < text.length)?.[0] ?? 0;
+  const from = betweenCharacters(text.length > SNIPPET ? Math.max(0, first - SNIPPET / 4) : 0);
+  const to = Math.min(betweenCharacters(from + SNIPPET), text.length);
+  let line = text ? text.length + 1 : 0; // where the next file's line begins in the body
+  const names = filesOf(m).map(({ name }) => {
+    const at = line + '[file: '.length;
+    line += withFiles('', [name]).length + 1;
+    return renderClip(marked(name, at, matches));
+  });
+  return [text && el('bdi', from && '…', marked(text.slice(from, to), from, matches), text.length > to && '…'), names.length > 0 && el('span', names)];
+}
+
+/** marked highlights the matches within a part of a body. @param {string} part @param {number} at where it begins @param {[number, number][]} matches */
+function marked(part, at, matches) {
+  const within = matches.filter(([start, end]) => end > at && start < at + part.length).flat().map((cut) => Math.max(0, cut - at));
+  const cuts = [0, ...within, part.length];
+  return cuts.slice(1).map((end, i) => (i % 2 ? el('mark', part.slice(cuts[i], end)) : part.slice(cuts[i], end)));
+}

@@ -1,0 +1,96 @@
+// The field of the search dialog. It jumps to a room, a person or a group, completes from: and in:, and leaves all else to the search.
+
+/** @import { Option } from './list.js' */
+import { clearErrors, el, textFields } from '../../lib/dom.js';
+import { OptionList, ROWS, complete } from './list.js';
+import { Directory, EXACT, byFit } from './names.js';
+import { lastWords, moveFocus, searchParts } from './search.js';
+import { remember, state } from '../../lib/state.js';
+
+const JUMP = /^\s*([@#]?)([^:"*]*?)\s*$/;
+const FILTER = /(?<=^|\s)(from|in):([@#]?)([^\s"]*)$/i;
+
+/**
+ * startSwitcher takes over a form that chat/on_demand.js has opened, and gives what stands below it.
+ * @param {HTMLFormElement} form @param {{edited: boolean, entered: boolean}} meanwhile what the user has done while this file was loaded
+ */
+export function startSwitcher(form, meanwhile) {
+  const [input] = textFields(form);
+  input.role = 'combobox';
+  const list = new OptionList(input, take);
+  const directory = new Directory(() => isOffering && offer());
+  const { onlyHere, results } = searchParts();
+  let isOffering = meanwhile.edited || !input.value; // else the dialog shows the last search
+
+  /** @param {string} sign @param {string} part */
+  const names = (sign, part, withGroups = true) => [
+    ...sign === '@' ? [] : directory.rooms(part), ...sign === '#' ? [] : [...directory.people(part), ...withGroups ? directory.groups(part) : []],
+  ].sort(byFit);
+  const filterAtCaret = () => input.value.slice(0, input.selectionEnd ?? 0).match(FILTER);
+
+  /** @param {string} sign @param {string} part @returns {Option[]} */
+  function jumps(sign, part) {
+    const all = names(sign, part);
+    if (part) return all.sort((a, b) => Number(b.fit === EXACT) - Number(a.fit === EXACT)).slice(0, ROWS - 1);
+    const others = all.filter((n) => n.text.replace('@', '') !== state.open?.name);
+    return others.sort((a, b) => Number(!a.unread) - Number(!b.unread)).slice(0, ROWS);
+  }
+
+  function offer() {
+    const [filter, jump] = [filterAtCaret(), input.value.match(JUMP)];
+    if (filter) {
+      const found = filter[1].toLowerCase() === 'from' ? names('@', filter[3], false) : names(filter[2], filter[3]);
+      list.show('Names', found.slice(0, ROWS).map((n) => ({ ...n, href: undefined, unread: 0 })));
+    } else {
+      const options = jump ? jumps(jump[1], jump[2]) : [];
+      if (options.length > 0 && jump?.[2]) options.push({ text: '', label: `Search for “${input.value.trim()}”`, icon: () => el('span.hash', '↵') });
+      list.show('Rooms and people', options, options.find((o) => !o.weak));
+    }
+    results.hidden = list.options.length > 0;
+  }
+
+  /** @param {Option} option */
+  function take({ href, text }) {
+    const filter = filterAtCaret();
+    if (href) remember('search', lastWords());
+    else if (text && filter) complete(input, (filter.index ?? 0) + filter[1].length + 1, text);
+    else form.requestSubmit();
+  }
+
+  // enter does not depend on how fast the user types: a server may know a name that fits better.
+  async function enter() {
+    const { value } = input;
+    const part = isOffering && value.match(JUMP)?.[2];
+    if (part && part !== list.active?.label) await directory.answered();
+    if (input.value !== value || !form.closest('dialog[open]')) return;
+    if (list.active) list.click(list.active);
+    else form.requestSubmit();
+  }
+
+  input.addEventListener('input', () => {
+    isOffering = true;
+    clearErrors();
+    list.typed();
+    offer();
+  });
+  form.addEventListener('submit', () => {
+    isOffering = results.hidden = false;
+    list.close();
+  });
+  input.onkeydown = (event) => {
+    if (event.isComposing || event.shiftKey || event.altKey || event.ctrlKey || event.metaKey) return;
+    const completion = event.key === 'Tab' && filterAtCaret() && (list.active ?? list.options[0]);
+    if (event.key === 'Enter') enter();
+    else if (completion) take(completion);
+    else if (!list.move(event)) return moveFocus(event);
+    event.preventDefault();
+  };
+  form.classList.add('switcher');
+  form.append(list.element, onlyHere,
+    el('small', 'All words must occur. "two words" is a phrase, dep* a beginning. Filters:',
+      el('span.examples', ['from:@ada', 'in:#ops', 'before:2026-03-14', 'after:yesterday'].map((example) => el('code', example)))));
+  results.hidden = false;
+  if (isOffering) offer();
+  if (meanwhile.entered) enter();
+  return results;
+}

@@ -1,0 +1,262 @@
+// The dialog Notifications, the offer after a first message, and the sign of a pause in the sidebar.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { call } from '../../net/connection.js';
+import { $, button, checkbox, dialog, el, field, fill, focusKeeper, form, icon, inputOf, toast } from '../../lib/dom.js';
+import { PAUSED_FOR_EVER, account, changeSettings, hasAccountSettings, isPaused, isSilent, onSettings, settings, settingsChanged, whenFresh } from './account.js';
+import { choice, endWebPush, failure, hasWebPush, isOn, obstacle, permission, prepare, replaceSubscription, turnOn } from './device.js';
+import { show } from './shown.js';
+import { Refusal, explain } from '../../net/refusals.js';
+import { textsIn } from '../../net/sender.js';
+import { on, state, store, stored } from '../../lib/state.js';
+import { clock, count, dateAndTime } from '../../chat/text.js';
+
+const MORNING = 8; // the hour at which a pause until tomorrow ends
+const ANSWER = 'Answer the browser’s question. It may stand beside the address.';
+const BELL_OFF = 'M8 4.4A4.5 4.5 0 0 1 14.5 8.5V11M13 14H4l1.5-2.5v-3q0-1 .4-1.9M8.5 16.5h3M3.5 3.5l13 13';
+
+// Safari on an iPhone or iPad has notifications only for pages on the Home Screen.
+const needsHomeScreen = () => !permission() && Reflect.get(navigator, 'standalone') === false;
+
+/** @type {(() => void)[]} each draws a part of the dialog, if that has changed */
+let parts = [];
+let untaken = ''; // why the push service has not taken the last test
+let actions = 0; // on this device, so that only the last one reports
+
+/**
+ * part is drawn anew when what it describes changes, and only then: the user may be typing in it.
+ * @template T @param {HTMLElement} node @param {() => T} describe @param {(facts: T) => Child} render
+ */
+function part(node, describe, render) {
+  let shown = '';
+  function draw() {
+    const facts = describe();
+    if (JSON.stringify(facts) === shown) return;
+    shown = JSON.stringify(facts);
+    const refocus = node.contains(document.activeElement) && focusKeeper();
+    fill(node, render(facts));
+    if (refocus) refocus();
+  }
+  draw();
+  parts.push(draw);
+  return node;
+}
+
+/** @param {string} id @param {string} title @param {Child[]} content */
+const section = (id, title, ...content) => el('section.notify', { id: `notify-${id}` }, el('h3', title), content);
+
+/** named lets a button keep the focus when its part is drawn anew. @param {string} id @param {HTMLButtonElement} control */
+const named = (id, control) => Object.assign(control, { id: `notify-${id}` });
+
+export function showNotifications() {
+  parts = [];
+  const tested = el('p', { id: 'notify-test', role: 'status' });
+  dialog('Notifications',
+    el('p.hint', 'You are notified of direct messages, mentions, and threads that you follow. Change that for a conversation under its Details.'),
+    section('device', 'On this device', part(el('div', { role: 'status' }), describeDevice, ({ text, why }) => [el('p', text), why && el('p.why', why)]),
+      part(el('div.buttons'), describeButtons, (facts) => renderButtons(facts, tested)), tested,
+      !state.hello.policy.multiLogin && el('p.hint', 'This cluster allows one device at a time. Once you sign in on another, this one gets no notifications.')),
+    hasAccountSettings() ? [
+      section('pause', 'Pause on all devices', part(el('div.notify'), describePause, renderPause)),
+      section('quiet', 'Quiet hours', part(el('div.notify'), describeQuiet, renderQuiet)),
+      section('text', 'Privacy', part(el('div'), () => settings().hideText, renderHideText)),
+    ] : el('p.hint', 'A pause, quiet hours and hiding the text also need upgraded servers.'));
+  $('dialog-title').focus(); // not a field of the quiet hours, far below
+  prepare();
+}
+
+function describeDevice() {
+  const off = (/** @type {string} */ why) => ({ text: 'Notifications are off.', why });
+  if (needsHomeScreen()) {
+    return off('An iPhone or iPad notifies only from the Home Screen. Tap Share, then Add to Home Screen. Open Parley from there, sign in, and come back to this dialog.');
+  }
+  if (!permission()) return off('This browser has no notifications.');
+  if (permission() === 'denied') {
+    return off('The browser blocks notifications of this site. Allow them behind the icon beside the address, or for an installed Parley in the system’s settings. Private windows may have none.');
+  }
+  if (!isOn()) return off(obstacle() && `They can work only while Parley is open. ${obstacle()}`);
+  if (hasWebPush() && untaken) return { text: 'Notifications are on, but the servers cannot reach this device.', why: `${untaken} Until then, choose Only while Parley is open.` };
+  if (hasWebPush()) {
+    const delay = count(Math.round((account?.delayMs ?? 0) / 1000), 'second');
+    return { text: `Notifications are on, also when Parley is closed. They come for what you have not read anywhere within ${delay}.`, why: '' };
+  }
+  const restored = account?.unconfirmed && 'The cluster was restored from a backup. It pushes nothing until an operator has confirmed that.';
+  const plain = location.protocol !== 'https:' ? ' This page has no HTTPS, which some browsers and push services need. An operator can give it a domain.' : '';
+  return { text: 'Notifications are on, but only while Parley is open.', why: obstacle() || restored || (failure() && failure() + plain) };
+}
+
+function describeButtons() {
+  const mayAsk = Boolean(permission()) && permission() !== 'denied';
+  const lacksPush = isOn() && !obstacle() && !account?.endpoint;
+  const start = !isOn() ? 'Turn on' : lacksPush && (failure() ? 'Try again' : 'Also when Parley is closed');
+  return { start: mayAsk && start, isOn: isOn(), hasWebPush: hasWebPush() };
+}
+
+/** @param {ReturnType<typeof describeButtons>} facts @param {HTMLElement} tested */
+function renderButtons(facts, tested) {
+  /** @param {() => Promise<string | void>} action gives what the line below says */
+  const reporting = (action) => async () => {
+    const mine = ++actions;
+    fill(tested, permission() === 'default' && ANSWER);
+    let said = '';
+    try {
+      said = await action() || '';
+    } finally {
+      if (mine === actions) fill(tested, said);
+    }
+  };
+  return [
+    facts.start && named('switch', button(facts.start, reporting(turnOnAndTest), '.primary')),
+    facts.isOn && [
+      named('send', button('Send a test', reporting(sendTest))),
+      facts.hasWebPush && named('switch', button('Only while Parley is open', reporting(() => endWebPush('page')))),
+      named(facts.start || facts.hasWebPush ? 'off' : 'switch', button('Turn off', reporting(() => endWebPush('off')))),
+    ],
+  ];
+}
+
+// turnOnAndTest finds out at once if the servers cannot reach the push service: a device with a subscription does not notify by itself.
+async function turnOnAndTest() {
+  untaken = '';
+  await turnOn();
+  return hasWebPush() ? sendTest().catch(() => '') : ''; // describeDevice has the failure that matters
+}
+
+async function sendTest() {
+  const advice = 'If nothing appears, allow this browser to notify in the system’s settings, and turn off Do Not Disturb.';
+  if (!hasWebPush()) {
+    await show('Parley', 'This is a test. Notifications work while Parley is open.', 'test');
+    return `The page has shown a notification. ${advice}`;
+  }
+  if (!state.online) throw new Refusal('E_OFFLINE');
+  const reply = await call({ tryNotify: {} }); // once: a repeat could notify twice
+  if (reply.code === 'E_NOT_SUBSCRIBED') await replaceSubscription();
+  if (reply.code === 'E_RATE') throw new Refusal(reply.code, reply);
+  untaken = reply.code === 'E_PUSH_FAILED' ? explain(reply.code, reply) : '';
+  settingsChanged();
+  if (untaken) return '';
+  if (reply.code) throw new Refusal(reply.code, reply);
+  return `The push service has accepted a test. ${advice}`;
+}
+
+// describePause is empty if there is none.
+function describePause() {
+  const until = settings().pausedUntil;
+  if (!isPaused()) return '';
+  if (until >= Math.min(PAUSED_FOR_EVER, 8.64e15)) return 'until you resume'; // no Date is later
+  const isOn = (/** @type {number} */ days) => new Date(until).toDateString() === new Date(new Date().setHours(24 * days)).toDateString();
+  return `until ${isOn(0) ? clock(until) : isOn(1) ? `tomorrow, ${clock(until)}` : dateAndTime(until)}`;
+}
+
+// nextMorning takes the small hours for the evening before.
+const nextMorning = () => new Date().setHours(new Date().getHours() < 4 ? MORNING : 24 + MORNING, 0, 0, 0);
+
+/** @param {string} until */
+function renderPause(until) {
+  /** @param {string} label @param {() => number} end */
+  const pause = (label, end) => button(label, () => changeSettings('pause', { pausedUntil: end() }));
+  if (until) return [el('p', `Paused ${until}. Afterwards you are notified of what you have not read.`), el('div.buttons', named('first-pause', pause('Resume', () => 0)))];
+  return el('div.buttons', named('first-pause', pause('30 minutes', () => Date.now() + 1800000)), pause('1 hour', () => Date.now() + 3600000),
+    pause('Until tomorrow', nextMorning), pause('Until I resume', () => PAUSED_FOR_EVER));
+}
+
+function describeQuiet() {
+  const { quietFrom, quietTo, zone } = settings();
+  return { quietFrom, quietTo, zone, holds: isSilent() && !isPaused() };
+}
+
+/** @param {number} quietFrom @param {number} quietTo */
+const setQuiet = (quietFrom, quietTo) => changeSettings('quiet', { quietFrom, quietTo, zone: ownZone(), offsetMin: -new Date().getTimezoneOffset() });
+
+const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** @param {ReturnType<typeof describeQuiet>} quiet */
+function renderQuiet({ quietFrom, quietTo, zone, holds }) {
+  const isSet = quietFrom !== quietTo;
+  const box = checkbox('No notifications at certain hours of each day', 'quiet', {
+    id: 'notify-quiet-box', checked: isSet, onchange: (event) => toggled(event, isSet ? setQuiet(0, 0) : setQuiet(22 * 60, MORNING * 60)),
+  });
+  if (!isSet) return box;
+  /** @param {string} label @param {string} name @param {number} minutes */
+  const time = (label, name, minutes) => field(label, name, { id: `notify-${name}`, type: 'time', value: new Date(minutes * 60000).toISOString().slice(11, 16) });
+  const hours = form([time('From', 'from', quietFrom), time('To', 'to', quietTo)], 'Save', async ({ from, to }) => {
+    if (from === to) throw Object.assign(new Error('Quiet hours must end at another time than they begin.'), { field: 'to' });
+    await setQuiet(minutesOf(from), minutesOf(to));
+  }, '');
+  named('save', /** @type {HTMLButtonElement} */ (hours.lastChild));
+  const written = (/** @type {number} */ minutes) => clock(new Date(2000, 0, 1, 0, minutes));
+  return [box, hours, el('p.hint', { role: 'status' }, `Quiet from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}. `,
+    holds && 'That is now. ', zone !== ownZone() && `Save changes the zone to this device’s, ${ownZone()}.`)];
+}
+
+/** @param {string} time such as 22:30 */
+const minutesOf = (time) => Number(time.slice(0, 2)) * 60 + Number(time.slice(3, 5));
+
+/** @param {boolean} checked */
+function renderHideText(checked) {
+  return checkbox('Hide the text: show only who wrote, and where', 'hide', {
+    id: 'notify-hide', checked, onchange: (event) => toggled(event, changeSettings('text', { hideText: inputOf(event).checked })),
+  });
+}
+
+/** toggled puts a checkbox back if its change fails. @param {Event} event @param {Promise<void>} change */
+function toggled(event, change) {
+  const box = inputOf(event);
+  return change.catch((error) => {
+    box.checked = !box.checked;
+    throw error;
+  });
+}
+
+const paused = el('button.quiet', { id: 'paused', hidden: true, onclick: showNotifications });
+$('account').before(paused);
+
+function renderPaused() {
+  const until = describePause();
+  paused.hidden = !until;
+  if (paused.title !== until) fill(Object.assign(paused, { title: until }), icon(BELL_OFF), el('span', 'Notifications paused ', el('small', until)));
+}
+
+const offer = el('div', { role: 'status' });
+$('notice').before(offer);
+
+const isWorthOffering = () => !choice() && !stored('offered')
+  && (needsHomeScreen() || permission() === 'default' || (permission() === 'granted' && !obstacle() && !account?.endpoint));
+
+function dismissOffer() {
+  store('offered', 'yes');
+  fill(offer);
+  toast('You can turn notifications on later, under Settings.');
+}
+
+async function acceptOffer() {
+  store('offered', 'yes');
+  if (needsHomeScreen()) return explainOffer();
+  if (permission() === 'default') offer.querySelector('p')?.replaceChildren(ANSWER);
+  await turnOnAndTest().catch(() => {}); // the line below says that they are off
+  fill(offer);
+  if (hasWebPush() && !untaken) return toast('Notifications are on. Pause them or turn them off under Settings.');
+  // No dialog opens by itself: the user may be writing by now.
+  fill(offer, el('div.offer.outcome', el('p', describeDevice().text), el('div.buttons', button('Why?', explainOffer), button('Dismiss', () => fill(offer), '.quiet'))));
+}
+
+function explainOffer() {
+  fill(offer);
+  showNotifications();
+}
+
+// Somebody who has just sent a message waits for an answer.
+on('outbox', async (box) => {
+  if (offer.firstChild || !navigator.userActivation?.hasBeenActive || document.hidden || !textsIn(box).some((line) => !line.code)) return;
+  await whenFresh();
+  if (offer.firstChild || !isWorthOffering()) return;
+  fill(offer, el('div.offer', el('p', 'Get notified when somebody answers?'),
+    el('div.buttons', button(needsHomeScreen() ? 'Show me how' : 'Turn on notifications', acceptOffer), button('No thanks', dismissOffer, '.quiet'))));
+  prepare();
+});
+
+onSettings(() => {
+  renderPaused();
+  if (document.getElementById('notify-device')) parts.forEach((draw) => draw());
+  if (!isWorthOffering() && !offer.querySelector('[aria-busy], .outcome')) fill(offer);
+});

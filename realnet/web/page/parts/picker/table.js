@@ -1,0 +1,74 @@
+// The emoji that the picker offers: their categories, their skin tones, and the search.
+//
+// The server's table has names alone. The order is Unicode's, which browsers know as the collation "emoji". In it each category is one run.
+
+import { byName, loadEmoji } from '../../chat/emoji.js';
+
+/** @typedef {{emoji: string, names: string[]}} Entry the shortest name first */
+/** @typedef {{title: string, sign: string, entries: Entry[]}} Category */
+
+// Each has its title, its first emoji, and the one that stands for it.
+const CATEGORIES = [
+  ['Smileys', '😀', '😀'], ['People', '👋', '👋'], ['Animals and nature', '🐵', '🌿'], ['Food and drink', '🍇', '🍔'], ['Travel and places', '🌍', '✈️'],
+  ['Activities', '🎃', '⚽'], ['Objects', '👓', '💡'], ['Symbols', '🏧', '🔣'], ['Flags', '🏁', '🏁'],
+];
+const PARTS = /^[\p{Emoji_Modifier}\p{Regional_Indicator}\u{1f9b0}-\u{1f9b3}]\ufe0f?$/u; // of other emoji: tones, the letters of flags, hair
+const PERSON = /\p{Emoji_Modifier_Base}/gu;
+const WITHOUT_TONES = /^[👪👯🤼]/u;
+const PICTURE = /^[^\s\p{L}]*[\p{Extended_Pictographic}\p{Regional_Indicator}][^\s\p{L}]*$/u;
+
+/** @type {Category[]} */
+let categories = [];
+
+// loadCategories throws if the table cannot be fetched.
+export async function loadCategories() {
+  if (categories.length > 0) return categories;
+  await loadEmoji();
+  const entries = [...allEmoji()].filter(([emoji]) => !PARTS.test(emoji)).map(([emoji, names]) => ({ emoji, names: names.sort((a, b) => a.length - b.length) }));
+  if (entries.length === 0) throw new Error('The list of emoji cannot be loaded without a connection.');
+  const collator = new Intl.Collator('en-u-co-emoji');
+  entries.sort((a, b) => collator.compare(a.emoji, b.emoji));
+  if (collator.resolvedOptions().collation !== 'emoji') return categories = [{ title: 'All emoji', sign: '😀', entries }];
+  categories = CATEGORIES.map(([title, , sign]) => ({ title, sign, entries: [] }));
+  for (const entry of entries) { // what is newer than the browser sorts before or behind all others
+    const i = CATEGORIES.findLastIndex(([, first]) => collator.compare(first, entry.emoji) <= 0);
+    const isStray = i < 0 || (i === CATEGORIES.length - 1 && !/^[\p{Regional_Indicator}🏁🚩🎌🏴🏳]/u.test(entry.emoji));
+    categories.at(isStray ? -2 : i)?.entries.push(entry);
+  }
+  return categories;
+}
+
+/** withTone changes only what shows one person. @param {string} emoji @param {number} tone 0, or 2 to 6 as in :skin-tone-2: */
+export function withTone(emoji, tone) {
+  const [first] = emoji;
+  if (!tone || emoji.match(PERSON)?.join() !== first || WITHOUT_TONES.test(emoji)) return emoji;
+  return first + String.fromCodePoint(0x1f3f9 + tone) + emoji.slice(first.length).replace(/^\ufe0f/, '');
+}
+
+/** @param {string} emoji */
+const bare = (emoji) => emoji.replace(/\ufe0f|\p{Emoji_Modifier}/gu, '');
+
+/** entryOf also takes an emoji that has a tone, or is not in the table. @param {string} emoji @returns {Entry} */
+export function entryOf(emoji) {
+  const key = bare(emoji);
+  return { emoji, names: categories.flatMap((c) => c.entries).find((e) => e.emoji[0] === key[0] && bare(e.emoji) === key)?.names ?? [] };
+}
+
+/** search finds the emoji whose names have all words, the best first. An emoji that is typed finds itself. @param {string} typed @param {number} tone */
+export function search(typed, tone) {
+  if (PICTURE.test(typed)) return [entryOf(typed)];
+  const words = typed.normalize('NFKC').toLowerCase().split(/[\s:_]+/).filter(Boolean);
+  const whole = words.join('_');
+  /** @param {string} name */
+  const rank = (name) => (name === whole ? 0 : name.length + (name.startsWith(whole) ? 0 : name.includes(`_${whole}`) ? 100 : 200));
+  return categories.flatMap((c) => c.entries).filter(({ names }) => words.every((word) => names.some((name) => name.includes(word))))
+    .map((entry) => ({ ...entry, emoji: withTone(entry.emoji, tone), rank: Math.min(...entry.names.map(rank)) })).sort((a, b) => a.rank - b.rank);
+}
+
+// allEmoji gives the names of each emoji. It is empty until the table has arrived.
+function allEmoji() {
+  /** @type {Map<string, string[]>} */
+  const all = new Map();
+  for (const [name, emoji] of byName) all.set(emoji, [...all.get(emoji) ?? [], name]);
+  return all;
+}

@@ -1,0 +1,103 @@
+// The pane of a thread: its root and its replies, a composer, and following. chat/routes.js opens and closes it.
+
+/** @import { Conversation } from '../../chat/conversations.js' */
+import { activityOf, onActivity } from '../../chat/activity.js';
+import { summaryOf, whyNoText } from '../../chat/attachments.js';
+import { Composer } from '../../chat/composer.js';
+import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
+import { $, button, el, fill, reconcile, speak } from '../../lib/dom.js';
+import { noteRoot } from '../../chat/drafts.js';
+import { pendingInThread } from '../../chat/pending.js';
+import { labelOf, titleOf } from '../../chat/people.js';
+import { linkToThread } from '../../chat/places.js';
+import { aboutMessage, run } from '../../net/sender.js';
+import { rootOf } from '../../chat/span.js';
+import { on, state } from '../../lib/state.js';
+import { beginning, renderPlain } from '../../chat/text.js';
+import { Timeline } from '../../chat/timeline.js';
+
+export class ThreadPane {
+  #timeline = new Timeline('Messages of the thread');
+  composer = new Composer(this.#timeline);
+  #title = el('h1', { id: 'thread-title', tabIndex: -1 });
+  #subject = el('p.subject');
+  #follow = button('', () => this.#toggleFollowing(), '.quiet');
+  #footer = el('footer', pendingInThread, this.composer.element);
+
+  #conversation = NO_CONVERSATION;
+  #root = 0;
+  #opener = 0; // the number of the conversation's message that had the focus
+
+  /** @param {() => void} close is what the user's closing does. It ends in hide */
+  constructor(close) {
+    this.close = close;
+    const closer = el('button.icon.close', { ariaLabel: 'Close the thread', onclick: close });
+    fill($('thread'), el('header', el('div.titles', this.#title, this.#subject), this.#follow, closer), this.#timeline.element, this.#footer);
+    this.#timeline.onrender = () => this.#render();
+    onActivity((id, seq) => id === this.#conversation.id && seq === this.#root && this.#render());
+    on('changed', (c) => {
+      if (!isNewsOf(c, this.#conversation)) return;
+      this.#conversation = c;
+      this.#render();
+    });
+    $('thread').onkeydown = ({ key, target, altKey, shiftKey, ctrlKey, metaKey }) => {
+      if (key === 'ArrowLeft' && /** @type {Element} */ (target).matches('article') && !(altKey || shiftKey || ctrlKey || metaKey)) close();
+    };
+  }
+
+  /** @param {Conversation} c @param {number} root @param {number | undefined} seq of a reply to go to @param {string} visit */
+  async show(c, root, seq, visit) {
+    const from = /** @type {HTMLElement | null | undefined} */ (document.activeElement?.closest('#talk article'));
+    if (from || c.id !== this.#conversation.id || root !== this.#root) this.#opener = Number(from?.dataset.seq) || 0;
+    [this.#conversation, this.#root] = [c, root];
+    $('thread').hidden = this.#footer.hidden = false;
+    this.#title.focus();
+    this.composer.show(c, root);
+    const opening = this.#timeline.show(c, { root, seq, visit });
+    this.#render();
+    try {
+      await opening;
+    } catch (error) {
+      if (this.#conversation.id !== c.id || this.#root !== root) return;
+      this.#timeline.showHeading('This thread cannot be shown', /** @type {Error} */ (error).message);
+      this.#footer.hidden = this.#follow.hidden = true;
+      this.#title.focus();
+    }
+  }
+
+  // hide tells whether the focus has to go somewhere else now, and where it came from.
+  hide() {
+    const hadFocus = $('thread').contains(document.activeElement) || document.activeElement === document.body;
+    [this.#conversation, this.#root] = [NO_CONVERSATION, 0];
+    this.#timeline.show(NO_CONVERSATION);
+    $('thread').hidden = true;
+    fill(this.#subject); // it would not hear that its message is erased
+    this.composer.show(NO_CONVERSATION);
+    return { opener: this.#opener, hadFocus };
+  }
+
+  #isFollowing = () => activityOf({ conversation: this.#conversation.id, seq: this.#root }).following;
+
+  #render() {
+    const [c, root] = [this.#conversation, this.#root];
+    if (!root) return;
+    const m = this.#timeline.held(root);
+    if (m && rootOf(m)) return location.replace(linkToThread(c.id, rootOf(m), root)); // a reply begins no thread of its own
+    noteRoot(m);
+    fill(this.#title, 'Thread ', el('span', titleOf(c)));
+    // In a long thread the root is out of sight, and this line leads to it.
+    const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), beginning(summaryOf(m)) || whyNoText(m)]] : [];
+    reconcile(this.#subject, subject, String, ([href, name, text]) => el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)));
+    const label = this.#isFollowing() ? 'Unfollow' : 'Follow';
+    if (this.#follow.textContent !== label) fill(this.#follow, label);
+    this.#follow.title = this.#isFollowing() ? 'Stop counting new replies as unread' : 'Count new replies as unread, and list this thread under Threads';
+    this.#follow.hidden = !c.member || !m;
+  }
+
+  async #toggleFollowing() {
+    const stop = this.#isFollowing();
+    const about = aboutMessage(this.#timeline.held(this.#root) ?? state);
+    await run({ follow: { in: { id: this.#conversation.id }, seq: this.#root, stop } }, null, about);
+    speak(stop ? 'You no longer follow this thread.' : 'You follow this thread.');
+  }
+}

@@ -1,0 +1,117 @@
+// Messages that the user has sent before their files were stored. The outbox holds them, and this file moves them on.
+// Every tab does so. Each move is a change of the box that finds nothing to do the second time, so a message is sent once.
+
+/** @import { Uploaded } from './store.js' */
+import { withFiles } from '../../chat/attachments.js';
+import { el, fill, isolated } from '../../lib/dom.js';
+import { textsIn, unsentTexts, update } from '../../net/sender.js';
+import { accountKey, on, sleep } from '../../lib/state.js';
+import { forget, uploadOf } from './queue.js';
+import { keptIDs } from './store.js';
+import { idOf } from './transfer.js';
+import { redrawTiles, renderTile } from './tray.js';
+
+const ROUNDS = 2; // so often files are uploaded again before the user is asked
+const SWEEP_MS = 10000;
+
+/** @type {Box | null} as it was at the last change */
+let box = null;
+/** @type {Set<string>} the versions of lines for whose files this tab waits */
+const awaited = new Set();
+
+/** @param {Line[]} lines */
+const idsIn = (lines) => lines.flatMap((line) => line.files ?? []).map((f) => f.id);
+
+/** versionOf changes when other files, or other uploads of them, are needed. @param {Line} line */
+const versionOf = (line) => [line.id, line.round, idsIn([line])].join();
+
+/** move takes a line out of those that are held, unless it has changed. @param {Line} line @param {(box: Box, line: Line) => void} place */
+const move = (line, place) => update((b) => {
+  const i = b.held.findIndex((held) => versionOf(held) === versionOf(line));
+  if (i >= 0) place(b, b.held.splice(i, 1)[0]);
+});
+
+/** release lets the outbox send a line. The body has the names that the server has given the files. @param {Line} line @param {Uploaded[]} uploads */
+const release = (line, uploads) => move(line, (b, held) => {
+  const files = uploads.map((u) => u.file);
+  held.history = [...new Set(uploads.map((u) => u.history))].join(); // several are never the present one
+  const body = withFiles(held.words ?? '', files.map((f) => f.name));
+  for (const command of [held.command, held.about?.instead]) Object.assign(command?.send ?? {}, { body, files: files.map(idOf) });
+  b.lines.push(held);
+});
+
+/** @param {Line} line @param {string} why */
+const fail = (line, why) => move(line, (b, held) => b.failed.push({ ...held, code: 'E_UPLOAD', why, lastRound: (held.round ?? 0) + ROUNDS }));
+
+/** @param {Line} line */
+async function finish(line) {
+  const { files = [], round = 0, lastRound = ROUNDS } = line;
+  if (round > lastRound) return fail(line, 'The servers no longer have its files.');
+  const uploads = files.map((f) => uploadOf(f));
+  const stored = await Promise.all(uploads.map((u) => u.stored(round))).catch(() => null);
+  const refused = uploads.find((u) => u.status.phase === 'refused');
+  if (stored) await release(line, stored);
+  else if (refused) await fail(line, `${isolated(refused.attached.name)}: ${refused.status.why}`);
+}
+
+/** @param {Box} now */
+function follow(now) {
+  const [before, needed, sent] = [box ? idsIn(textsIn(box)) : [], idsIn(textsIn(now)), idsIn(now.receipts)];
+  box = now;
+  for (const id of before) if (!needed.includes(id)) forget(id, sent.includes(id));
+  for (const line of now.held.filter((held) => !awaited.has(versionOf(held)))) {
+    awaited.add(versionOf(line));
+    finish(line).finally(() => awaited.delete(versionOf(line)));
+  }
+  if (needed.length > 0) redrawTiles();
+}
+
+/** changeable gives a line whose files can still be removed. @param {Box | null} b @param {string} id */
+const changeable = (b, id) => b?.held.concat(b.failed).find((line) => line.id === id);
+
+/** removeFile takes one file out of a message, and with the last of its content the message itself. @param {string} id of the line @param {Attached} file */
+const removeFile = (id, file) => update((b) => {
+  const line = changeable(b, id);
+  if (!line) return;
+  line.files = line.files?.filter((f) => f.id !== file.id) ?? [];
+  line.text = withFiles(line.words ?? '', line.files.map((f) => f.name));
+  if (line.why?.startsWith(isolated(file.name))) line.why = 'You can send the rest.';
+  [b.held, b.failed] = [b.held, b.failed].map((lines) => lines.filter((other) => other.text));
+});
+
+/** showFiles puts tiles in the place of the lines that name a pending message's files. @param {HTMLElement} text @param {Line} line */
+export async function showFiles(text, { id, code, words, files = [] }) {
+  const tiles = files.map((f) => renderTile(f, () => removeFile(id, f), () => Boolean(changeable(box, id))));
+  const list = el('ul.tiles', { ariaLabel: 'Files' }, tiles);
+  fill(text, words).after(list);
+  const uploads = files.map((f) => uploadOf(f));
+  await Promise.all(uploads.map((u) => u.look()));
+  if (!code || !uploads.some((u) => u.status.phase === 'gone')) return;
+  text.closest('li')?.querySelector(':scope > button')?.remove(); // Send again
+  list.after(el('p.hint', 'Attach the missing files to a new message. Remove them here to send the rest.'));
+}
+
+/** @returns {Attached[]} the files of all drafts, which chat/drafts.js stores with their targets */
+const inDrafts = () => Object.keys(localStorage).filter((key) => key.startsWith(`${accountKey()}/target `))
+  .flatMap((key) => JSON.parse(localStorage.getItem(key) ?? '{}').files ?? []);
+
+async function unneeded() {
+  const kept = await keptIDs();
+  const needed = [...inDrafts().map((f) => f.id), ...idsIn(await unsentTexts())];
+  return kept.filter((id) => !needed.includes(id));
+}
+
+/** sweep forgets files that nothing names. It looks twice, because a file is in neither place on its way from a draft to the outbox. */
+async function sweep() {
+  const first = await unneeded();
+  if (first.length === 0) return;
+  await sleep(SWEEP_MS);
+  for (const id of await unneeded()) if (first.includes(id)) forget(id);
+}
+
+// resume goes on with what the last page has left.
+export function resume() {
+  on('outbox', follow);
+  for (const f of inDrafts()) uploadOf(f).start();
+  return sweep(); // it reads the box, and so calls follow
+}

@@ -1,0 +1,223 @@
+// The files of a draft, above the text field: choosing them, their tiles, and why one cannot be sent.
+
+/** @import { Composer } from '../../chat/composer.js' */
+/** @import { Conversation } from '../../chat/conversations.js' */
+/** @import { Draft } from '../../chat/drafts.js' */
+import { CLIP } from '../../chat/attachments.js';
+import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
+import { button, el, fill, icon, isolated, reconcile, speak, toast } from '../../lib/dom.js';
+import { loadDraft, saveDraft } from '../../chat/drafts.js';
+import { explain } from '../../net/refusals.js';
+import { request } from '../../net/servers.js';
+import { state } from '../../lib/state.js';
+import { count, listed, size } from '../../chat/text.js';
+import { mayBePicture } from './picture.js';
+import { attach, forget, onUploads, uploadOf } from './queue.js';
+import { explainUpload } from './transfer.js';
+
+const MAX_FILES = 10; // chat.MaxFiles
+const TOO_MANY = `A message can have ${MAX_FILES} files.`;
+const FOLDER = 'A folder cannot be sent. Attach the files in it, or make a ZIP file of it.';
+
+/** @type {WeakMap<Element, () => void>} what brings a tile up to date */
+const drawers = new WeakMap();
+
+export const redrawTiles = () => document.querySelectorAll('.tile').forEach((tile) => drawers.get(tile)?.());
+onUploads(redrawTiles);
+
+/** @param {ReturnType<typeof uploadOf>} upload */
+function describe({ status: { phase, fraction = 0, why }, attached }) {
+  if (phase === 'sending') return fraction < 1 ? `${Math.floor(100 * fraction)}% of ${size(attached.size)}` : 'Storing…';
+  return { waiting: why ?? 'Waiting…', stored: size(attached.size), refused: 'Not uploaded', kept: size(attached.size), gone: 'No longer in this browser' }[phase];
+}
+
+/**
+ * renderTile shows a picture as a thumbnail, and any other file by its name.
+ * @param {Attached} attached @param {() => unknown} remove
+ */
+export function renderTile(attached, remove, canRemove = () => true) {
+  const upload = uploadOf(attached);
+  const { name } = attached;
+  const face = el('span.face', { ariaHidden: 'true' }, name.match(/\.([a-z\d]{1,4})$/i)?.[1] ?? icon(CLIP));
+  const status = el('small');
+  const progress = el('progress', { ariaLabel: `Upload of ${isolated(name)}` });
+  const remover = Object.assign(button(icon('M6 6l8 8M14 6l-8 8'), remove, '.remove'), { ariaLabel: `Remove ${isolated(name)}`, title: 'Remove' });
+  const tile = el('li.tile', face, el('span.label', el('bdi.name', name), status), progress, remover);
+
+  function draw() {
+    const { phase, fraction = 0 } = upload.status;
+    const text = describe(upload);
+    if (status.textContent !== text) fill(status, text);
+    Object.assign(progress, { value: fraction, hidden: phase !== 'waiting' && phase !== 'sending' });
+    tile.title = `${isolated(name)}\n${text}`;
+    tile.dataset.phase = phase;
+    remover.hidden = !canRemove();
+  }
+
+  drawers.set(tile, draw);
+  draw();
+  if (mayBePicture(attached)) {
+    tile.classList.add('thumbnail');
+    upload.thumbnail().then((picture) => {
+      if (!picture) return tile.classList.remove('thumbnail');
+      const copy = el('canvas', { width: picture.width, height: picture.height }); // another tile may show it too
+      copy.getContext('2d')?.drawImage(picture, 0, 0);
+      fill(face, copy);
+    });
+  }
+  return tile;
+}
+
+/** @param {File} file */
+const isTooLarge = (file) => state.hello.maxFile > 0 && file.size > state.hello.maxFile;
+
+/** whyNot is what the page can tell without asking a server. @param {File} file */
+function whyNot(file) {
+  if (file.size === 0) return explainUpload({ code: 'E_EMPTY' });
+  return isTooLarge(file) && `It has ${size(file.size)}. ${explainUpload({ code: 'E_TOO_LARGE', label: `max-file=${size(state.hello.maxFile)}` })}`;
+}
+
+/** @param {string[]} names */
+const inWords = (names) => listed([...names.slice(0, 3).map(isolated), ...names.length > 3 ? [`${names.length - 3} more`] : []]);
+
+// A Tray belongs to one composer. The draft has its files, so they stay with their conversation, and all tabs show them.
+export class Tray {
+  #list = el('ul.tiles', { ariaLabel: 'Attached files' });
+  #problems = el('div.problems', { role: 'alert' });
+  #notes = el('div.notes', { role: 'status' });
+  #element = el('div.tray', this.#list, this.#problems, this.#notes);
+  #picker = el('input', { type: 'file', multiple: true, hidden: true });
+  #choose = el('button.icon.attach', { type: 'button', ariaLabel: 'Attach files', title: 'Attach files' }, icon(CLIP));
+
+  #composer;
+  #form;
+  #conversation = NO_CONVERSATION;
+  #root = 0;
+  /** @type {Draft} */
+  #draft = { text: '' };
+  /** @type {string[]} why some of the files that were given last are not attached */
+  #turnedAway = [];
+
+  /** @param {Composer} composer */
+  constructor(composer) {
+    this.#composer = composer;
+    this.#form = /** @type {HTMLFormElement} */ (composer.element.querySelector('form'));
+    this.#form.prepend(this.#element);
+    this.#form.querySelector('.primary')?.before(this.#choose, this.#picker);
+    this.#choose.onclick = () => this.#mayAdd() && this.#picker.click();
+    this.#picker.onchange = () => {
+      this.add([...this.#picker.files ?? []]);
+      this.#picker.value = ''; // so that the same file can be chosen again
+    };
+    onUploads(() => this.#renderRemarks());
+  }
+
+  /** @param {Conversation} c @param {number} root @param {Draft} draft */
+  show(c, root, draft) {
+    if (!isNewsOf(c, this.#conversation) || root !== this.#root) this.#turnedAway = [];
+    [this.#conversation, this.#root, this.#draft] = [c, root, draft];
+    this.#element.hidden = this.#choose.hidden = Boolean(draft.edit);
+    reconcile(this.#list, draft.files ?? [], (f) => f.id, (f) => {
+      uploadOf(f).start();
+      return renderTile(f, () => this.#remove(f));
+    });
+    this.#renderRemarks();
+  }
+
+  // whyClosed says why no file can be attached here now.
+  whyClosed() {
+    if (this.#form.hidden || !this.#conversation.name) return 'You cannot write here.';
+    if (!(state.hello.levelInForce >= 7)) return `Files cannot be sent. ${explain('E_OLDER_SERVER')}`;
+    return this.#draft.edit ? 'An edit changes only the text. Save or cancel it first.' : '';
+  }
+
+  #mayAdd() {
+    const why = this.whyClosed();
+    if (why) toast(why);
+    return !why;
+  }
+
+  /** add attaches files, and begins to upload them. @param {File[]} files @param {File[]} folders those of them that are folders */
+  async add(files, folders = []) {
+    if (files.length === 0 || !this.#mayAdd()) return;
+    const [c, root] = [this.#conversation, this.#root];
+    this.#composer.offerFocus();
+    if (state.online && files.some(isTooLarge)) { // an operator may have raised the limit since the page connected
+      const session = await request('GET', '/api/session').catch(() => null);
+      state.hello.maxFile = session?.hello.maxFile ?? state.hello.maxFile;
+    }
+    const draft = loadDraft(c, root);
+    const all = [...draft.files ?? []];
+    /** @type {Map<string, string[]>} names, by the reason */
+    const refused = new Map();
+    for (const file of files) {
+      const why = folders.includes(file) ? FOLDER : whyNot(file) || (all.length >= MAX_FILES && `${TOO_MANY} Send the rest in another one.`);
+      if (why) refused.set(why, [...refused.get(why) ?? [], file.name]);
+      else all.push(attach(file));
+    }
+    this.#turnedAway = [...refused].map(([why, names]) => `${inWords(names)} ${names.length > 1 ? 'are' : 'is'} not attached. ${why}`);
+    this.#save(c, root, draft, all);
+    if (all.length > (draft.files?.length ?? 0)) speak(`${count(all.length, 'file')} attached.`);
+    this.#list.lastElementChild?.scrollIntoView({ block: 'nearest' });
+  }
+
+  // blocksSending says that the draft cannot be sent as it is, and tells the user why.
+  blocksSending() {
+    if (this.#draft.edit) return false;
+    const uploads = this.#uploads();
+    const refused = uploads.filter((u) => u.status.phase === 'refused').map((u) => u.attached.name);
+    const why = refused.length > 0 ? `Not sent: ${inWords(refused)} could not be uploaded. Try again, or remove ${refused.length > 1 ? 'them' : 'it'}.`
+      : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`; // two drafts were joined
+    if (why) toast(why);
+    else this.#turnedAway = [];
+    return Boolean(why);
+  }
+
+  // clear removes all files from the draft, the browser and the cluster.
+  clear() {
+    const { files = [] } = this.#draft;
+    this.#save(this.#conversation, this.#root, this.#draft, []);
+    for (const { id } of files) forget(id);
+  }
+
+  #uploads = () => (this.#draft.files ?? []).map((f) => uploadOf(f));
+
+  /** @param {Conversation} c @param {number} root @param {Draft} draft @param {Attached[]} files */
+  #save(c, root, draft, files) {
+    saveDraft(c, root, { ...draft, files: files.length > 0 ? files : undefined });
+    this.#composer.load();
+  }
+
+  /** @param {Attached} file */
+  #remove({ id, name }) {
+    const files = this.#draft.files ?? [];
+    const place = files.findIndex((f) => f.id === id);
+    this.#save(this.#conversation, this.#root, this.#draft, files.filter((f) => f.id !== id));
+    forget(id);
+    speak(`${isolated(name)} is removed.`);
+    const next = (this.#list.children[place] ?? this.#list.lastElementChild)?.querySelector('button');
+    if (next) next.focus();
+    else this.#composer.offerFocus();
+  }
+
+  #renderRemarks() {
+    const uploads = this.#uploads();
+    const named = (/** @type {(u: typeof uploads[0]) => boolean} */ is) => inWords(uploads.filter(is).map((u) => u.attached.name));
+    const reasons = new Set(uploads.filter((u) => u.status.phase === 'refused').map((u) => u.status.why));
+    const problems = [
+      ...this.#turnedAway.map((text) => ({ text, label: 'Dismiss', act: () => { this.#turnedAway = this.#turnedAway.filter((other) => other !== text); } })),
+      ...[...reasons].map((why) => ({
+        text: `${named((u) => u.status.why === why)} could not be uploaded. ${why}`, label: 'Try again',
+        act: () => this.#uploads().forEach((u) => u.status.why === why && u.start()),
+      })),
+    ];
+    reconcile(this.#problems, problems, ({ text }) => text, ({ text, label, act }) => el('div', el('p', text), button(label, () => {
+      act();
+      this.#renderRemarks();
+      this.#composer.offerFocus();
+    }, '.quiet')));
+    const [located, unkept] = [named((u) => u.hadLocation), named((u) => u.isUnkept && u.status.phase !== 'stored')];
+    const notes = [located && `The location is removed from ${located}.`, unkept && `This browser cannot keep a copy of ${unkept}. Leave this page open during the upload.`];
+    reconcile(this.#notes, notes.filter(Boolean), String, (text) => el('small', text));
+  }
+}

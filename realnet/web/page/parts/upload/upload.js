@@ -1,0 +1,125 @@
+// Sending files. This file starts once the page runs: it gives each composer a tray, and takes what the user pastes or drops.
+// tray.js shows a draft's files, queue.js uploads them, and pending.js lets their message go when they are stored.
+
+/** @import { Watcher } from './transfer.js' */
+import { $, el, fill, theDialog } from '../../lib/dom.js';
+import { titleOf } from '../../chat/people.js';
+import { Refusal } from '../../net/refusals.js';
+import { panes } from '../../chat/routes.js';
+import { on, state } from '../../lib/state.js';
+import { resume } from './pending.js';
+import { drawSquare } from './picture.js';
+import { dropFile, runOnFile, uploadBlob } from './queue.js';
+import { newKey } from './transfer.js';
+import { Tray } from './tray.js';
+
+export { showFiles } from './pending.js';
+
+const PHOTO_PX = 512;
+const DRAG_MS = 1000; // a browser repeats dragover more often. Not every end of a drag has an event
+
+const dropZone = el('div.drop-zone', { ariaHidden: 'true' });
+let dragTimer = 0;
+let isOwnDrag = false; // of a picture in this page, which a browser also offers as a file
+
+function addTrays() {
+  for (const [composer, isShown] of /** @type {const} */ ([[panes.composer, state.open], [panes.thread?.composer, state.thread]])) {
+    if (!composer || composer.tray) continue;
+    composer.tray = new Tray(composer);
+    if (isShown) composer.load();
+  }
+}
+
+/** paneAt is where a file goes that is given to target. @param {EventTarget | null} target */
+function paneAt(target) {
+  if (!state.open || $('app').hidden || theDialog().open) return null;
+  const inThread = state.thread && ($('thread').contains(/** @type {Node} */ (target)) || !panes.timeline.isInSight());
+  const tray = (inThread ? panes.thread?.composer : panes.composer)?.tray;
+  return tray && { tray, section: $(inThread ? 'thread' : 'talk'), title: inThread ? 'this thread' : titleOf(state.open) };
+}
+
+/** filesIn must be called during the event. @param {DataTransfer} data */
+function filesIn(data) {
+  const items = [...data.items].flatMap((item) => {
+    const file = item.getAsFile();
+    return file ? [{ file, isFolder: item.webkitGetAsEntry()?.isDirectory }] : [];
+  });
+  return { files: items.map(({ file }) => file), folders: items.filter(({ isFolder }) => isFolder).map(({ file }) => file) };
+}
+
+/** dated names a screenshot by the local time, as browsers call every one image.png. @param {File} file */
+function dated(file) {
+  const [, extension] = file.name.match(/^image(\.\w+)$/) ?? [];
+  const now = new Date(Date.now() - new Date().getTimezoneOffset() * 60000).toISOString();
+  return extension ? new File([file], `Pasted ${now.slice(0, 10)} ${now.slice(11, 19).replaceAll(':', '.')}${extension}`, { type: file.type }) : file;
+}
+
+/** @param {ClipboardEvent} event */
+function pasted(event) {
+  const data = event.clipboardData;
+  const pane = paneAt(event.target);
+  if (!pane || !data?.types.includes('Files')) return;
+  const text = data.getData('text/plain').trim();
+  if (data.types.includes('text/html') && text && !/^\w+:\S+$/.test(text)) return; // office programs add a picture of the text that was copied
+  const { files, folders } = filesIn(data);
+  if (files.length > 0) event.preventDefault();
+  pane.tray.add(files.map(dated), folders);
+}
+
+/** carriesFiles also keeps the browser from opening a dropped file in the place of the page. @param {DragEvent} event */
+function carriesFiles(event) {
+  const carries = !isOwnDrag && event.dataTransfer?.types.includes('Files') && !(event.target instanceof HTMLInputElement && event.target.type === 'file');
+  if (carries) event.preventDefault();
+  return carries;
+}
+
+/** @param {DragEvent} event */
+function dragged(event) {
+  if (!carriesFiles(event) || !event.dataTransfer) return;
+  const pane = paneAt(event.target);
+  event.dataTransfer.dropEffect = pane ? 'copy' : 'none';
+  clearTimeout(dragTimer);
+  dragTimer = setTimeout(() => dropZone.remove(), DRAG_MS);
+  if (!pane) dropZone.remove();
+  else if (dropZone.parentNode !== pane.section) pane.section.append(fill(dropZone, el('p', pane.tray.whyClosed() || `Drop to attach to ${pane.title}`)));
+}
+
+/** @param {DragEvent} event */
+function dropped(event) {
+  dropZone.remove();
+  if (!carriesFiles(event) || !event.dataTransfer) return;
+  const { files, folders } = filesIn(event.dataTransfer);
+  paneAt(event.target)?.tray.add(files, folders);
+}
+
+/**
+ * setPhoto makes the middle of a picture the user's photo. It is drawn anew, so it has no metadata. Errors have a sentence for the user.
+ * @param {Blob} picture @param {Watcher} watcher
+ */
+export async function setPhoto(picture, watcher = {}) {
+  if (!(state.hello.levelInForce >= 7)) throw new Refusal('E_OLDER_SERVER');
+  if (!state.online) throw new Refusal('E_OFFLINE');
+  const square = await drawSquare(picture, PHOTO_PX);
+  /** @type {Blob | null} */
+  const small = await new Promise((resolve) => square.toBlob(resolve, 'image/jpeg', 0.9));
+  if (!small) throw new Error('This browser cannot draw that picture. Choose another one.');
+  const uploaded = await uploadBlob(small, 'photo.jpg', newKey(), watcher);
+  try {
+    watcher.signal?.throwIfAborted();
+    await runOnFile('setPhoto', uploaded);
+  } catch (error) {
+    dropFile(uploaded);
+    throw error;
+  }
+}
+
+addEventListener('paste', pasted);
+addEventListener('dragenter', dragged);
+addEventListener('dragover', dragged);
+addEventListener('drop', dropped);
+addEventListener('dragleave', ({ relatedTarget }) => relatedTarget || dropZone.remove());
+addEventListener('dragstart', () => { isOwnDrag = true; });
+for (const type of ['dragend', 'pointermove']) addEventListener(type, () => { isOwnDrag = false; }); // a node that is drawn anew gets no dragend
+on('opened', addTrays);
+addTrays();
+resume();
