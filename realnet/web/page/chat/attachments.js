@@ -2,7 +2,7 @@
 // parts/files fills the boxes. It loads on demand, and changes no size, so nothing moves when it or a picture arrives.
 
 import { el, icon } from '../lib/dom.js';
-import { loader } from './on_demand.js';
+import { withViews } from './on_demand.js';
 import { labelOf } from './people.js';
 import { beginning, renderPlain } from './text.js';
 
@@ -10,10 +10,6 @@ import { beginning, renderPlain } from './text.js';
 /** @typedef {{conversation: number, seq: number, author: number, name: string, date: number, files: Received.File[]}} Shared a message with files. name: of its author */
 
 export const CLIP = 'm16 9-6 6a4 4 0 0 1-6-6l6-6a2.7 2.7 0 0 1 4 4l-6 6a1.4 1.4 0 0 1-2-2l5-5';
-
-export const fileViews = loader('files', async () => views = await import('../parts/files/files.js'));
-/** @type {typeof import('../parts/files/files.js') | undefined} */
-let views;
 
 /** @param {Text} m */
 export const filesOf = (m) => (m.body && m.files) || [];
@@ -55,15 +51,6 @@ export const renderClip = (name) => el('span.clip', ' ', icon(CLIP), el('bdi', n
 
 /** kindOf says how a file is shown. Servers send the other kinds as downloads. @param {Received.File} f */
 export const kindOf = ({ type, width, height, lost }) => (lost ? 'other' : type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 5e7 ? 'picture' : 'other'));
-
-/**
- * withViews calls use at once if parts/files/files.js is there, and otherwise when it has arrived. It tries again as long as node is shown.
- * @template T @param {Element} node @param {(loaded: NonNullable<typeof views>) => T} use @returns {T | undefined}
- */
-export function withViews(node, use) {
-  if (views) return use(views);
-  fileViews().then(use, () => setTimeout(() => node.isConnected && withViews(node, use), 3000));
-}
 
 /** @param {Shared} m @param {string} id of the message's element */
 export function renderFiles(m, id) {

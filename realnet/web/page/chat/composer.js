@@ -14,7 +14,7 @@ import { labelOf, onPeople, titleOf } from './people.js';
 import { changeRoom } from './rooms.js';
 import { aboutMessage, post } from '../net/sender.js';
 import { emit, isRoom, on, state } from '../lib/state.js';
-import { utf8 } from './text.js';
+import { utf8 } from '../lib/bytes.js';
 
 // the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
 const IME = 229;

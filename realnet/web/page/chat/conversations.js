@@ -6,7 +6,8 @@ import { erasing } from './on_demand.js';
 import { askAbout, avatarOf, hasAccount, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
 import { Refusal } from '../net/refusals.js';
 import { emit, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
-import { count, day } from './text.js';
+import { count } from '../lib/numbers.js';
+import { day } from './text.js';
 
 /** @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation index: when the summary was true; gone: the account may not see it; deleted: nobody can */
 /** @typedef {Received.Message & {name: string, day: string}} Message */

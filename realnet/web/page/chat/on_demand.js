@@ -46,6 +46,18 @@ export const finding = loader('find', () => import('../parts/find/find.js'));
 export const notifying = loader('notifications', () => import('../parts/notifications/notifications.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
+export const fileViews = loader('files', async () => views = await import('../parts/files/files.js'));
+/** @type {typeof import('../parts/files/files.js') | undefined} */
+let views;
+
+/**
+ * withViews calls use at once if parts/files/files.js is there, and otherwise when it has arrived. It tries again as long as node is shown.
+ * @template T @param {Element} node @param {(loaded: NonNullable<typeof views>) => T} use @returns {T | undefined}
+ */
+export function withViews(node, use) {
+  if (views) return use(views);
+  fileViews().then(use, () => setTimeout(() => node.isConnected && withViews(node, use), 3000));
+}
 
 // startListeners tries until it succeeds, as no click would ask for these files again.
 function startListeners() {

@@ -1,10 +1,9 @@
 // The directory in memory, and how people are shown. It is read at the start, and updated when a list of people opens.
 // Otherwise only the people on the screen are asked about. The elements of nameOf and avatarOf keep themselves up to date.
 
-import { withViews } from './attachments.js';
 import { ask } from '../net/connection.js';
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
-import { loader } from './on_demand.js';
+import { loader, withViews } from './on_demand.js';
 import { isDoubtful, skeleton } from './people_alike.js';
 import { Refusal } from '../net/refusals.js';
 import { runNow } from '../net/sender.js';
@@ -207,14 +206,13 @@ async function refresh() {
   await askAbout([...names].slice(0, PER_REFRESH)).catch(() => {});
 }
 
-/** @type {(() => Promise<typeof import('../parts/directory/directory.js')>) | undefined} */
-let loadDirectory;
+const loadDirectory = loader('directory', () => import('../parts/directory/directory.js'));
 /** @type {typeof import('../parts/directory/directory.js') | undefined} */
 let dialogs;
 
 // directory loads the dialogs about people, programs, rooms and one's own account.
 export async function directory() {
-  dialogs = await (loadDirectory ??= loader('directory', () => import('../parts/directory/directory.js')))().catch((error) => {
+  dialogs = await loadDirectory().catch((error) => {
     throw state.online || !state.device ? error : new Refusal('E_OFFLINE');
   });
   return dialogs;

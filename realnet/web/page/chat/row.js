@@ -13,7 +13,8 @@ import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
 import { hasBroadcasts, hasErasure, isRoom, knowsLevel7, state } from '../lib/state.js';
-import { broadcastIn, clock, count, dateAndTime, day, listed, mentions, renderExcerpt, renderText, when } from './text.js';
+import { count } from '../lib/numbers.js';
+import { broadcastIn, clock, dateAndTime, day, listed, mentions, renderExcerpt, renderText, when } from './text.js';
 import './typing.js';
 
 const GROUP_MS = 5 * 60 * 1000;

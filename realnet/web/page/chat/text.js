@@ -128,15 +128,6 @@ export const fold = (text) => text.normalize('NFKD').replace(/\p{M}/gu, '').toLo
 /** beginning gives the first 200 characters of a text, and cuts none in two. @param {string} text */
 export const beginning = (text) => [...text.slice(0, 400)].slice(0, 200).join('');
 
-/** @param {number} n @param {string} one */
-export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n === 1 ? one : many}`;
-
-/** size has the units of the settings. @param {number} bytes */
-export function size(bytes) {
-  const power = Math.min(Math.floor(Math.log2(bytes || 1) / 10), 4);
-  return power ? `${Number((bytes / 1024 ** power).toFixed(1))} ${' KMGT'[power]}iB` : count(bytes, 'byte');
-}
-
 const lists = new Intl.ListFormat('en');
 
 /** listed is "ada, bob, and cy". @param {string[]} names */
@@ -149,8 +140,3 @@ const shortDay = new Intl.DateTimeFormat([], { dateStyle: 'medium' }).format;
 
 /** when is the time of a date that is today, and otherwise its day. @param {number} date */
 export const when = (date) => (shortDay(date) === shortDay(Date.now()) ? clock(date) : shortDay(date));
-
-/** @param {string} text */
-export const utf8 = (text) => new TextEncoder().encode(text);
-/** @param {Uint8Array} bytes */
-export const base64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(''));

@@ -6,7 +6,7 @@ import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchSte
 import { Refusal, explain } from './refusals.js';
 import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
 import { emit, knowsLevel7, sleep, state } from '../lib/state.js';
-import { base64, utf8 } from '../chat/text.js';
+import { base64, utf8 } from '../lib/bytes.js';
 
 export { isSignedOut };
 export { request } from './servers.js';

@@ -12,7 +12,7 @@ import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 /** @typedef {Received.Account} Account */
 

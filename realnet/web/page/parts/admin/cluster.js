@@ -6,7 +6,8 @@ import { duration, showRows, tag } from './elements.js';
 import { LEVEL, request } from '../../net/connection.js';
 import { el } from '../../lib/dom.js';
 import { Refusal } from '../../net/refusals.js';
-import { count, dateAndTime } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
+import { dateAndTime } from '../../chat/text.js';
 
 /** @typedef {{every_ms: number, age_ms: number, error?: string, notes?: string[]}} Backups age_ms is -1 if there is no good one */
 

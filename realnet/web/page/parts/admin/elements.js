@@ -2,7 +2,8 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, dialog, el, field, fill, inputOf, reconcile, showError, textFields, theDialog } from '../../lib/dom.js';
-import { base64, count } from '../../chat/text.js';
+import { base64 } from '../../lib/bytes.js';
+import { count } from '../../lib/numbers.js';
 
 const STEP = 100; // rows that a list shows at first, and adds for More
 

@@ -6,7 +6,7 @@ import { $, button, closeDialog, dialog, el, field, form, formDialog, thisDialog
 import { oneLine, titleOf } from '../../chat/people.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { count, size } from '../../chat/text.js';
+import { count, size } from '../../lib/numbers.js';
 
 export const FINAL = 'That cannot be undone. Backups keep their copies until they are pruned.';
 

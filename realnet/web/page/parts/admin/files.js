@@ -2,7 +2,7 @@
 // as administrators do not see into private rooms.
 
 /** @import { Fact, Server } from './cluster.js' */
-import { count, size } from '../../chat/text.js';
+import { count, size } from '../../lib/numbers.js';
 
 /**
  * @typedef {object} Files of the cluster

@@ -5,7 +5,7 @@ import { searchList } from './elements.js';
 import { askNow } from '../../net/connection.js';
 import { el } from '../../lib/dom.js';
 import { directory } from '../../chat/people.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 /** @returns {Section} */
 export function hooksSection() {

@@ -11,7 +11,8 @@ import { authorOf, headingOf, nameOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { isRoom } from '../../lib/state.js';
-import { count, dateAndTime, renderText } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
+import { dateAndTime, renderText } from '../../chat/text.js';
 
 /** @typedef {{m: Received.Message & {name: string}, where: string, reports: Omit<Received.Report, 'hit'>[]}} Case a message, and all reports on it */
 

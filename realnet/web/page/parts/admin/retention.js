@@ -10,7 +10,7 @@ import { headingOf, titleOf } from '../../chat/people.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { hasErasure } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 /** @typedef {{id: number, name: string}} Room */
 

@@ -10,7 +10,7 @@ import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
 import { directory, headingOf, showFromDirectory, titleOf } from '../../chat/people.js';
 import { Refusal } from '../../net/refusals.js';
 import { hasErasure } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 /** @typedef {Received.RoomOverview} Room */
 

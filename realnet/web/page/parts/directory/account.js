@@ -8,7 +8,7 @@ import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
 

@@ -3,7 +3,7 @@
 import { loadConversations } from '../../chat/conversations.js';
 import { el, field, formDialog, toast } from '../../lib/dom.js';
 import { runNow } from '../../net/sender.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 /**
  * repeat gives a command until it has nothing left to do, and adds up what it did.

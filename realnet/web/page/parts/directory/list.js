@@ -6,7 +6,8 @@ import { joined } from '../../chat/conversations.js';
 import { button, el, field, fill, load, reconcile, textFields, thisDialog } from '../../lib/dom.js';
 import { avatarOf, everybody, isDirectoryShort, nameOf, onPeople, personOf, updateDirectory } from '../../chat/people.js';
 import { state } from '../../lib/state.js';
-import { count, fold } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
+import { fold } from '../../chat/text.js';
 
 const STEP = 50; // rows that a list shows at first, and adds for More
 

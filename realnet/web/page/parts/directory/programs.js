@@ -8,7 +8,8 @@ import { askAbout, headingOf, runLevel7, titleOf } from '../../chat/people.js';
 import { NAME_RULE, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { state } from '../../lib/state.js';
-import { base64, dateAndTime, utf8, when } from '../../chat/text.js';
+import { base64, utf8 } from '../../lib/bytes.js';
+import { dateAndTime, when } from '../../chat/text.js';
 
 /** @typedef {{id: number, name: string, archived: boolean}} Room */
 

@@ -16,7 +16,7 @@ import { avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } fro
 import { changeRoom } from '../../chat/rooms.js';
 import { runNow } from '../../net/sender.js';
 import { isRoom, knowsLevel7, on, state } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
 

@@ -7,7 +7,7 @@ import { $, confirm, el, field, fill, formDialog, toast } from '../../lib/dom.js
 import { nameOf, oneLine } from '../../chat/people.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { hasErasure, on, state } from '../../lib/state.js';
-import { utf8 } from '../../chat/text.js';
+import { utf8 } from '../../lib/bytes.js';
 
 /** @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject a message. name: of its author */
 

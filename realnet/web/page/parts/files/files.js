@@ -8,7 +8,7 @@ import { button, el, fill, icon } from '../../lib/dom.js';
 import { DOWNLOAD, downloadLink, evict, isFinal, loadInto } from './source.js';
 import { pictureButton } from './viewer.js';
 import { on } from '../../lib/state.js';
-import { size } from '../../chat/text.js';
+import { size } from '../../lib/numbers.js';
 
 const PREVIEW_PX = 800; // a server's previews are no larger
 const MAX_ANIMATION = 8 << 20; // bytes of a GIF that moves in the conversation. A larger one moves in the large view

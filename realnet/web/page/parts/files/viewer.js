@@ -6,7 +6,8 @@ import { $, clearErrors, closeDialog, dialog, el, fill, icon, showError, theDial
 import { DOWNLOAD, Unavailable, downloadLink, loadInto } from './source.js';
 import { nameOf } from '../../chat/people.js';
 import { on } from '../../lib/state.js';
-import { dateAndTime, size } from '../../chat/text.js';
+import { size } from '../../lib/numbers.js';
+import { dateAndTime } from '../../chat/text.js';
 
 /** @typedef {{f: Received.File, m: Shared}} Picture */
 

@@ -1,7 +1,7 @@
 // A list of options for a text field. The focus stays in the field, which names the active option to screen readers.
 
 import { el, fill, reconcile } from '../../lib/dom.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 /**
  * @typedef {object} Option

@@ -11,7 +11,7 @@ import { linkToMessage } from '../../chat/places.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { renderOrigin } from '../../chat/row.js';
 import { knowsLevel7, on, sleep, state } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 const SNIPPET = 240; // characters
 const MATCHES_MS = 1500; // so long hits wait for their highlights

@@ -3,17 +3,19 @@
 /** @import { Child } from '../../lib/dom.js' */
 import { activityOf, onActivity, pin } from '../../chat/activity.js';
 import { followedThreads } from '../../chat/activity_lists.js';
-import { fileViews, filesOf, renderBrief } from '../../chat/attachments.js';
+import { filesOf, renderBrief } from '../../chat/attachments.js';
 import { askNow } from '../../net/connection.js';
 import { isWritable, joined, pushedMessage } from '../../chat/conversations.js';
 import { button, el, fill, reconcile, showError } from '../../lib/dom.js';
 import { fetchAgain } from '../../chat/drafts.js';
 import { isHidden } from '../../chat/hidden_mentions.js';
+import { fileViews } from '../../chat/on_demand.js';
 import { avatarOf, nameOf, titleOf } from '../../chat/people.js';
 import { linkToMessage, linkToThread } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
 import { on, state } from '../../lib/state.js';
-import { count, when } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
+import { when } from '../../chat/text.js';
 
 /** @typedef {{hit: Received.Hit, m: Received.Message, part?: number}} Item part: which of its files a row shows */
 /**

@@ -8,7 +8,7 @@ import { account, hasAccountSettings, refresh, settingsChanged, whenFresh } from
 import { Refusal } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { on, sleep, state, store, stored } from '../../lib/state.js';
-import { base64 } from '../../chat/text.js';
+import { base64 } from '../../lib/bytes.js';
 
 /**
  * @typedef {object} Memory what all tabs know of the browser's one subscription, whichever account has made it

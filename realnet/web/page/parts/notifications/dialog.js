@@ -9,7 +9,8 @@ import { show } from './shown.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { textsIn } from '../../net/sender.js';
 import { on, state, store, stored } from '../../lib/state.js';
-import { clock, count, dateAndTime } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
+import { clock, dateAndTime } from '../../chat/text.js';
 
 const MORNING = 8; // the hour at which a pause until tomorrow ends
 const ANSWER = 'Answer the browser’s question. It may stand beside the address.';

@@ -13,7 +13,8 @@ import { linkToMessage } from '../../chat/places.js';
 import { panes } from '../../chat/routes.js';
 import { isShownIn, rootOf } from '../../chat/span.js';
 import { hasBroadcasts, isGroup, isRoom, on, state } from '../../lib/state.js';
-import { broadcastIn, count, mentions } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
+import { broadcastIn, mentions } from '../../chat/text.js';
 
 const LOOK_BACK = 50; // messages of a conversation that are read after a gap
 const MAX_CONVERSATIONS = 5; // the others share one notification

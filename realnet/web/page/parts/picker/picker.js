@@ -5,7 +5,7 @@ import { recentEmoji } from '../../chat/activity.js';
 import { button, clearErrors, closeDialog, dialog, el, fill, showError, theDialog } from '../../lib/dom.js';
 import { entryOf, loadCategories, search, withTone } from './table.js';
 import { store, stored } from '../../lib/state.js';
-import { count } from '../../chat/text.js';
+import { count } from '../../lib/numbers.js';
 
 const COLUMNS = 8; // as in picker.css
 const MAX_FOUND = 200;

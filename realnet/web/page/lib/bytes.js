@@ -1,0 +1,6 @@
+// Texts as bytes, and bytes as texts.
+
+/** @param {string} text */
+export const utf8 = (text) => new TextEncoder().encode(text);
+/** @param {Uint8Array} bytes */
+export const base64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(''));
