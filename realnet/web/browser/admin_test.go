@@ -326,7 +326,7 @@ func TestAdministrationFiles(t *testing.T) {
 	failing.Store(true)
 	ada := c.signUpAdmin(f.url)
 	ada.click("Administration")
-	ada.sees(".error", "could not load rooms.js")
+	ada.sees(".error", "could not load parts/admin/rooms.js")
 	failing.Store(false)
 	ada.click("Try again")
 	ada.lists("ada", "bob")

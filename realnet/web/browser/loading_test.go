@@ -157,9 +157,9 @@ func TestFileFailsToLoad(t *testing.T) {
 		fault      http.HandlerFunc
 	}{
 		{"main.js", "could not load main.js: the server answers with error 502", badGateway},
-		{"outbox.js", "could not load outbox.js", badGateway},
+		{"outbox.js", "could not load net/outbox.js", badGateway},
 		{"page.css", "could not load page.css", half},
-		{"keys.js", "could not load keys.js", func(w http.ResponseWriter, r *http.Request) {
+		{"keys.js", "could not load chat/keys.js", func(w http.ResponseWriter, r *http.Request) {
 			f.edited(func(body []byte) []byte { return body })(wrongType{w}, r)
 		}},
 		{"page.css", "still waiting for page.css", hang},

@@ -106,8 +106,11 @@ var Start = (() => {
     throw new Error(notLoaded(url, !answer ? 'the server does not answer' : answer.ok ? 'it arrives damaged' : `the server answers with error ${answer.status}`));
   }
 
+  /** nameOf leaves out /v/VERSION/. Files of different folders may have the same name. @param {string} url */
+  const nameOf = (url) => url.split('/').slice(3).join('/');
+
   /** @param {string} url */
-  const notLoaded = (url, why = '') => `Parley could not load ${url.split('/').pop()}${why && `: ${why}`}.`;
+  const notLoaded = (url, why = '') => `Parley could not load ${nameOf(url)}${why && `: ${why}`}.`;
 
   /** @param {string} why */
   function tryAgain(why) {
@@ -150,7 +153,7 @@ var Start = (() => {
 
   function stalled() {
     const late = [...document.querySelectorAll('[integrity]')].map(fileOf).find((url) => !arrived.has(url));
-    const why = `Parley is still waiting for ${late ? late.split('/').pop() : 'the rest of the page'}.`;
+    const why = `Parley is still waiting for ${late ? nameOf(late) : 'the rest of the page'}.`;
     say(why);
     after(STALL_MS, () => fail(why));
   }

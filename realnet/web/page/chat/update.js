@@ -60,6 +60,7 @@ async function keep(page, replace) {
   if (before && before !== page.version && !replace) return;
   const kept = (await cache.keys()).map(({ url }) => new URL(url).pathname);
   // Only administrators keep the administration. They need it most when the page's own server is down.
+  // page may be of another version, so '/admin' must match those files, and no others, in every version.
   const missing = page.files.filter(({ url }) => !kept.includes(url) && (!url.includes('/admin') || state.me.admin));
   const responses = await Promise.all(missing.map((file) => Start.download(file)));
   try {
