@@ -1,10 +1,13 @@
 // Starts the page, and keeps its banner, its account and its buttons up to date.
 
-import { allowSeveralDevices, showAccount } from './chat/account.js';
 import { layerOpened } from './lib/back.js';
-import { call, check, connect, isSignedOut, request } from './net/connection.js';
-import { loadConversations, renderList } from './chat/conversations.js';
 import { $, closeDialog, el, fill, isolated, showError } from './lib/dom.js';
+import { emit, on, sleep, state } from './lib/state.js';
+import { call, check, connect, isSignedOut, request } from './net/connection.js';
+import { explain } from './net/refusals.js';
+import { startSender, unsentTexts } from './net/sender.js';
+import { allowSeveralDevices, showAccount } from './chat/account.js';
+import { loadConversations, renderList } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
 import { listenForKeys } from './chat/keys.js';
 import { erasing, prefetch, showOnDemand, showSearch } from './chat/on_demand.js';
@@ -12,12 +15,9 @@ import './chat/pending.js';
 import { avatarOf, directory, nameOf, showFromDirectory } from './chat/people.js';
 import './chat/persist.js';
 import { goTo } from './chat/places.js';
-import { explain } from './net/refusals.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
 import { adminSection, closeAdministration, panes, route } from './chat/routes.js';
-import { startSender, unsentTexts } from './net/sender.js';
 import { signIn } from './chat/signin.js';
-import { emit, on, sleep, state } from './lib/state.js';
 
 let bannerTimer = 0;
 

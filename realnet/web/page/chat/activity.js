@@ -1,8 +1,8 @@
 // What is attached to messages: reactions, the pin, and the thread. Answers and live pushes bring it in any order, so the page keeps the
 // newest of each message here. The user's own changes show at once, and go through the outbox.
 
-import { aboutMessage, run } from '../net/sender.js';
 import { on, state, store, stored } from '../lib/state.js';
+import { aboutMessage, run } from '../net/sender.js';
 
 /** @typedef {Received.Activity} Activity */
 /** @typedef {{conversation: number, seq: number, activity?: Activity}} Subject a message, or a pushed change */

@@ -1,11 +1,11 @@
 // The buttons that open the lists of parts/lists/lists.js, and the count of followed threads with news.
 
-import { onActivity, takeActivity } from './activity.js';
-import { ask } from '../net/connection.js';
-import { joined } from './conversations.js';
 import { $, dialog, el, fill, icon, load, thisDialog } from '../lib/dom.js';
-import { loader } from './on_demand.js';
 import { knowsLevel7, on, state } from '../lib/state.js';
+import { ask } from '../net/connection.js';
+import { onActivity, takeActivity } from './activity.js';
+import { joined } from './conversations.js';
+import { loader } from './on_demand.js';
 
 const PAGE = 100;
 const lists = loader('lists', () => import('../parts/lists/lists.js'));

@@ -2,9 +2,9 @@
 
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Span } from './span.js' */
+import { on } from '../lib/state.js';
 import { pushedMessage } from './conversations.js';
 import { WINDOW, join, spanOf, within } from './span.js';
-import { on } from '../lib/state.js';
 
 const SCREEN = 30; // messages that an entry keeps when space is short
 const MAX_CHARACTERS = 8_000_000;

@@ -3,18 +3,18 @@
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
 /** @import { Timeline } from './timeline.js' */
+import { utf8 } from '../lib/bytes.js';
+import { button, confirm, el, fill, reconcile, showError, toast } from '../lib/dom.js';
+import { emit, isRoom, on, state } from '../lib/state.js';
+import { aboutMessage, post } from '../net/sender.js';
 import { filesOf, summaryOf, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
-import { button, confirm, el, fill, reconcile, showError, toast } from '../lib/dom.js';
 import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { finding } from './on_demand.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { changeRoom } from './rooms.js';
-import { aboutMessage, post } from '../net/sender.js';
-import { emit, isRoom, on, state } from '../lib/state.js';
-import { utf8 } from '../lib/bytes.js';
 
 // the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
 const IME = 229;

@@ -1,12 +1,12 @@
 // The list of conversations, and the counts in it and in the title. Servers do the counting.
 
-import { ask, askNow } from '../net/connection.js';
 import { $, button, el, reconcile, toast } from '../lib/dom.js';
+import { count } from '../lib/numbers.js';
+import { emit, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
+import { ask, askNow } from '../net/connection.js';
+import { Refusal } from '../net/refusals.js';
 import { erasing } from './on_demand.js';
 import { askAbout, avatarOf, hasAccount, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
-import { Refusal } from '../net/refusals.js';
-import { emit, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
-import { count } from '../lib/numbers.js';
 import { day } from './text.js';
 
 /** @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation index: when the summary was true; gone: the account may not see it; deleted: nobody can */

@@ -1,12 +1,12 @@
 // What the user has begun to write in a conversation or a thread. All tabs share it, and it outlasts a reload.
 
 /** @import { Conversation, Message } from './conversations.js' */
-import { textOf } from './attachments.js';
-import { ask, askNow, hasSurvived } from '../net/connection.js';
-import { NO_CONVERSATION, joined, threadMessages } from './conversations.js';
 import { toast } from '../lib/dom.js';
-import { titleOf } from './people.js';
 import { position, store, stored } from '../lib/state.js';
+import { ask, askNow, hasSurvived } from '../net/connection.js';
+import { textOf } from './attachments.js';
+import { NO_CONVERSATION, joined, threadMessages } from './conversations.js';
+import { titleOf } from './people.js';
 
 /**
  * @typedef {object} Draft

@@ -2,12 +2,12 @@
 // membership. Neither the conversation nor Threads shows it. So the conversation's mark stops before it, and a line leads to it.
 
 /** @import { Conversation } from './conversations.js' */
-import { activityOf, onActivity } from './activity.js';
-import { ask } from '../net/connection.js';
 import { $, button, el, reconcile } from '../lib/dom.js';
+import { emit, knowsLevel7, on, state } from '../lib/state.js';
+import { ask } from '../net/connection.js';
+import { activityOf, onActivity } from './activity.js';
 import { nameOf } from './people.js';
 import { linkToMessage } from './places.js';
-import { emit, knowsLevel7, on, state } from '../lib/state.js';
 
 /** @typedef {{m: Received.Message, author: string}} Mention */
 

@@ -1,8 +1,8 @@
 // The page's side of worker.js: it opens what a notification leads to, and keeps the badge of the icon.
 
 import { $, closeDialog, toast } from '../lib/dom.js';
-import { goTo } from './places.js';
 import { on, state } from '../lib/state.js';
+import { goTo } from './places.js';
 
 const OTHER_ACCOUNT = 'That notification was for another account.';
 

@@ -4,10 +4,10 @@
 /** @import { ThreadPane } from '../parts/thread/thread.js' */
 /** @import { Timeline } from './timeline.js' */
 import { $, speak, theDialog } from '../lib/dom.js';
+import { state } from '../lib/state.js';
+import { aboutMessage, run } from '../net/sender.js';
 import { showSearch } from './on_demand.js';
 import { titleOf } from './people.js';
-import { aboutMessage, run } from '../net/sender.js';
-import { state } from '../lib/state.js';
 
 const isApple = /Mac|iP/.test(navigator.platform); // there Ctrl+K deletes the rest of a line
 

@@ -2,14 +2,14 @@
 // It also asks before a text mentions all members of a large room.
 
 /** @import { Conversation } from './conversations.js' */
+import { button, confirm, el, fill, theDialog, toast } from '../lib/dom.js';
+import { hasBroadcasts, isRoom, remember, remembered, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { NO_CONVERSATION, isWritable } from './conversations.js';
-import { button, confirm, el, fill, theDialog, toast } from '../lib/dom.js';
 import { broadcastIn, mentionedNames } from './markup.js';
 import { grant } from './namesake.js';
 import { labelOf, titleOf } from './people.js';
 import { changeRoom } from './rooms.js';
-import { hasBroadcasts, isRoom, remember, remembered, state } from '../lib/state.js';
 import { isBroadcast, listed } from './text.js';
 
 const MAX_NAMES = 10; // of one text; each costs a query

@@ -1,11 +1,11 @@
 // A deleted account's name can be taken by a stranger. The page says so before such a namesake gets anything.
 
 /** @import { Conversation } from './conversations.js' */
-import { ask, askNow } from '../net/connection.js';
 import { confirm, el, fill, thisDialog } from '../lib/dom.js';
-import { othersIn } from './people.js';
-import { Refusal } from '../net/refusals.js';
 import { isRoom, state } from '../lib/state.js';
+import { ask, askNow } from '../net/connection.js';
+import { Refusal } from '../net/refusals.js';
+import { othersIn } from './people.js';
 import { day } from './text.js';
 
 /**

@@ -1,13 +1,13 @@
 // The texts that are not sent yet. Those of the open thread stand above its composer, and all others above the conversation's.
 
-import { hasSurvived } from '../net/connection.js';
-import { joined } from './conversations.js';
 import { $, button, confirm, el, reconcile, speak } from '../lib/dom.js';
-import { uploading } from './on_demand.js';
-import { titleOf } from './people.js';
+import { isRoom, on, state } from '../lib/state.js';
+import { hasSurvived } from '../net/connection.js';
 import { explain } from '../net/refusals.js';
 import { cancel, discard, rename, resend, setNotice, textsIn } from '../net/sender.js';
-import { isRoom, on, state } from '../lib/state.js';
+import { joined } from './conversations.js';
+import { uploading } from './on_demand.js';
+import { titleOf } from './people.js';
 
 const QUIET_MS = 400; // most texts are sent by then, and are never shown as pending
 

@@ -1,13 +1,13 @@
 // The directory in memory, and how people are shown. It is read at the start, and updated when a list of people opens.
 // Otherwise only the people on the screen are asked about. The elements of nameOf and avatarOf keep themselves up to date.
 
-import { ask } from '../net/connection.js';
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
-import { loader, withViews } from './on_demand.js';
-import { isDoubtful, skeleton } from './people_alike.js';
+import { isGroup, isRoom, knowsLevel7, on, state } from '../lib/state.js';
+import { ask } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { runNow } from '../net/sender.js';
-import { isGroup, isRoom, knowsLevel7, on, state } from '../lib/state.js';
+import { loader, withViews } from './on_demand.js';
+import { isDoubtful, skeleton } from './people_alike.js';
 
 /** @typedef {Received.Person} Person */
 

@@ -2,10 +2,10 @@
 // form proposes an account name for it.
 
 import { el, field, textFields, toast } from '../lib/dom.js';
-import { askAbout, oneLine } from './people.js';
+import { knowsLevel7, on, state } from '../lib/state.js';
 import { NAME_RULE } from '../net/refusals.js';
 import { run } from '../net/sender.js';
-import { knowsLevel7, on, state } from '../lib/state.js';
+import { askAbout, oneLine } from './people.js';
 
 const WISH = 'display name'; // in localStorage from the sign-up on, until a server has answered
 const SPELLED = /** @type {Record<string, string>} */ ({ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ð: 'd', þ: 'th', ı: 'i', ə: 'e', ħ: 'h' });

@@ -2,8 +2,8 @@
 //
 // Firefox shows a prompt. So the page asks when the user has just sent a text, and at most once a week.
 
-import { textsIn } from '../net/sender.js';
 import { on } from '../lib/state.js';
+import { textsIn } from '../net/sender.js';
 
 const ASK_AGAIN_MS = 7 * 24 * 3600 * 1000;
 

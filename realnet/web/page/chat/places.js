@@ -1,8 +1,8 @@
 // Where the user was reading. A tab remembers it for each conversation and thread, and for each entry of its history: Back and a reload return there.
 
 /** @import { Conversation } from './conversations.js' */
-import { linkTo } from './conversations.js';
 import { accountKey, remember, remembered } from '../lib/state.js';
+import { linkTo } from './conversations.js';
 
 /** @typedef {{seq: number, time: number, bottomPx: number}} Place a message, and how far its lower edge is from the top of the list */
 

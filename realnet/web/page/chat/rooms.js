@@ -1,8 +1,8 @@
 // Changing rooms, and opening the dialogs about conversations. Those are in parts/directory/rooms.js, which is loaded on demand.
 
-import { showFromDirectory, titleOf } from './people.js';
-import { runNow } from '../net/sender.js';
 import { state } from '../lib/state.js';
+import { runNow } from '../net/sender.js';
+import { showFromDirectory, titleOf } from './people.js';
 
 /** @template T @typedef {T extends `ROOM_OP_${infer Op}` ? Op : never} WithoutPrefix */
 /** @typedef {WithoutPrefix<Sent.RoomOp>} Op */

@@ -6,15 +6,15 @@
 //   #/admin/SECTION
 
 /** @import { Conversation } from './conversations.js' */
-import { Composer } from './composer.js';
-import { askNow } from '../net/connection.js';
-import { findConversation, findPerson, joined, linkTo, renderList } from './conversations.js';
 import { $, fill, showError } from '../lib/dom.js';
+import { emit, on, state, store, stored } from '../lib/state.js';
+import { askNow } from '../net/connection.js';
+import { Composer } from './composer.js';
+import { findConversation, findPerson, joined, linkTo, renderList } from './conversations.js';
 import { noteRoot } from './drafts.js';
 import { hideAdministration, showAdministration, threading } from './on_demand.js';
 import { headingOf, onPeople, personOf } from './people.js';
 import { address, beginVisit, goTo } from './places.js';
-import { emit, on, state, store, stored } from '../lib/state.js';
 import { Timeline } from './timeline.js';
 
 const CONVERSATION = /^#\/(?:c\/(\d{1,15})(?:\/t\/(\d{1,15}))?(?:\/(\d{1,15}))?|to\/(.{1,1024}))$/;

@@ -3,17 +3,17 @@
 
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Action } from './row_actions.js' */
+import { avatar, el, fill, icon } from '../lib/dom.js';
+import { count } from '../lib/numbers.js';
+import { hasBroadcasts, hasErasure, isRoom, knowsLevel7, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { isWritable } from './conversations.js';
-import { avatar, el, fill, icon } from '../lib/dom.js';
 import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
-import { hasBroadcasts, hasErasure, isRoom, knowsLevel7, state } from '../lib/state.js';
-import { count } from '../lib/numbers.js';
 import { broadcastIn, clock, dateAndTime, day, listed, mentions, renderExcerpt, renderText, when } from './text.js';
 import './typing.js';
 

@@ -1,9 +1,9 @@
 // What the user can do with a message. A mouse and the keys get a bar of icons. A finger gets a sheet, as a bar would cover the text.
 
 /** @import { Row, TimelineAction } from './row.js' */
+import { button, closeDialog, dialog, el, fill, focusKeeper, icon, showError, theDialog } from '../lib/dom.js';
 import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
 import { renderBrief } from './attachments.js';
-import { button, closeDialog, dialog, el, fill, focusKeeper, icon, showError, theDialog } from '../lib/dom.js';
 import { erasing, loader } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';

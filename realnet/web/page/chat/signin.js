@@ -1,14 +1,14 @@
 // Signing up and signing in.
 
 /** @import { Child, Values } from '../lib/dom.js' */
-import { request } from '../net/connection.js';
 import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from '../lib/dom.js';
+import { state } from '../lib/state.js';
+import { request } from '../net/connection.js';
+import { Refusal, explain } from '../net/refusals.js';
 import { clearNotifications } from './installed.js';
 import { inviteCode } from './invite.js';
 import { directory } from './people.js';
 import { isAccountName, propose, signupNames } from './people_signup.js';
-import { Refusal, explain } from '../net/refusals.js';
-import { state } from '../lib/state.js';
 import { dateAndTime } from './text.js';
 
 // deviceLabel is what the account's other devices are told of this one.

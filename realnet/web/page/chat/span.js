@@ -2,10 +2,10 @@
 // nothing else. So the numbers of its messages have gaps, and only from and to tell whether anything is missing.
 
 /** @import { Conversation, Message } from './conversations.js' */
-import { takeActivity } from './activity.js';
-import { ask } from '../net/connection.js';
-import { threadMessages } from './conversations.js';
 import { knowsLevel7 } from '../lib/state.js';
+import { ask } from '../net/connection.js';
+import { takeActivity } from './activity.js';
+import { threadMessages } from './conversations.js';
 
 /**
  * @typedef {object} Span

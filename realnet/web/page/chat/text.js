@@ -3,9 +3,9 @@
 import { RIGHT_TO_LEFT, el } from '../lib/dom.js';
 import { emojiNamed, loadEmoji } from './emoji.js';
 /** @import { Span } from './markup.js' */
+import { hasBroadcasts, state } from '../lib/state.js';
 import { BROADCASTS, parse } from './markup.js';
 import { nameOf, personOf, showPerson } from './people.js';
-import { hasBroadcasts, state } from '../lib/state.js';
 
 export { broadcastIn, mentions } from './markup.js';
 

@@ -1,24 +1,24 @@
 // The messages of a conversation, or of one of its threads. A timeline holds a span of them, and moves it as the user scrolls.
 
+/** @import { EventPush, IsErased } from '../lib/state.js' */
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Place } from './places.js' */
 /** @import { TimelineAction } from './row.js' */
 /** @import { Range, Span } from './span.js' */
-/** @import { EventPush, IsErased } from '../lib/state.js' */
+import { confirm, el, fill, reconcile, speak, theDialog, toast } from '../lib/dom.js';
+import { hasErasure, isRoom, on, sleep, state } from '../lib/state.js';
+import { ask } from '../net/connection.js';
+import { aboutMessage, run, runNow } from '../net/sender.js';
 import { activityOf, onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached } from './cache.js';
-import { ask } from '../net/connection.js';
 import { NO_CONVERSATION, findConversation, isNewsOf, keptFor, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
 import { copyLink } from './copy_link.js';
-import { confirm, el, fill, reconcile, speak, theDialog, toast } from '../lib/dom.js';
 import { hiddenMentions, markSeen } from './hidden_mentions.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { goTo, keepPlace, linkToThread, placeFor } from './places.js';
 import { describeRow, isEditable, isMine, renderRow } from './row.js';
-import { aboutMessage, run, runNow } from '../net/sender.js';
 import { emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
-import { hasErasure, isRoom, on, sleep, state } from '../lib/state.js';
 import { renderPlain } from './text.js';
 import { View } from './view.js';
 

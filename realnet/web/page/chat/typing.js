@@ -1,10 +1,10 @@
 // Who is typing. That never enters the log and may be lost, so it does not go through the outbox.
 
+import { el, fill } from '../lib/dom.js';
+import { knowsLevel7, on, state } from '../lib/state.js';
 import { call, send } from '../net/connection.js';
 import { pushedMessage } from './conversations.js';
-import { el, fill } from '../lib/dom.js';
 import { nameOf } from './people.js';
-import { knowsLevel7, on, state } from '../lib/state.js';
 
 const EVERY_MS = 3000; // replica.TypingEvery
 

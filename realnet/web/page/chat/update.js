@@ -5,9 +5,9 @@
 // Each check costs a server a TLS handshake, so a tab checks rarely. A server gets a new version only by a restart, which ends the
 // tab's socket. The other servers may be upgraded later and unnoticed, so the checks go on after that, with pauses that double.
 
-import './installed.js';
-import { unsentTexts } from '../net/sender.js';
 import { on, sleep, state } from '../lib/state.js';
+import { unsentTexts } from '../net/sender.js';
+import './installed.js';
 
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker); // some private windows have none
 const fromServer = !workers?.controller; // how the page was loaded. A worker may claim the tab later

@@ -1,12 +1,12 @@
 // The WebSocket and its feed. After any trouble it begins anew, at the server that failover.js chooses.
 
-/** @import { Watch } from './failover.js' */
 /** @import { EventPush, Hello } from '../lib/state.js' */
+/** @import { Watch } from './failover.js' */
+import { base64, utf8 } from '../lib/bytes.js';
+import { emit, knowsLevel7, sleep, state } from '../lib/state.js';
 import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
 import { Refusal, explain } from './refusals.js';
 import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
-import { emit, knowsLevel7, sleep, state } from '../lib/state.js';
-import { base64, utf8 } from '../lib/bytes.js';
 
 export { isSignedOut };
 export { request } from './servers.js';

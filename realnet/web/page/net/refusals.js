@@ -1,7 +1,7 @@
 // What the codes of servers, and of outbox.js, mean to people.
 
-import { knowsLevel7, state } from '../lib/state.js';
 import { count } from '../lib/numbers.js';
+import { knowsLevel7, state } from '../lib/state.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 

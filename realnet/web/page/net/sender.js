@@ -1,8 +1,8 @@
 // The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
 
+import { accountKey, emit, on, position, state } from '../lib/state.js';
 import { call } from './connection.js';
 import { Refusal } from './refusals.js';
-import { accountKey, emit, on, position, state } from '../lib/state.js';
 
 const tabs = new BroadcastChannel('outbox');
 /** @typedef {Pick<Sent.Call, 'password' | 'newPassword'>} Passwords */

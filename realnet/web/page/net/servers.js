@@ -1,9 +1,9 @@
 // The I/O around the search in failover.js: HTTP requests to a server that works, and a cookie for each server's name.
 
-/** @import { Found, Memory, Search } from './failover.js' */
 /** @import { Hello } from '../lib/state.js' */
-import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, standby, toAsk } from './failover.js';
+/** @import { Found, Memory, Search } from './failover.js' */
 import { sleep } from '../lib/state.js';
+import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, standby, toAsk } from './failover.js';
 
 /**
  * @typedef {object} SignIn what a server says of the cluster and of the cookie that it gets

@@ -1,18 +1,18 @@
 // All accounts, and what an administrator can do to one.
 
 /** @import { Section } from './admin.js' */
+import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { Refusal, needsUpgrade } from '../../net/refusals.js';
+import { runNow } from '../../net/sender.js';
+import { checkSame, grant } from '../../chat/namesake.js';
+import { authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
+import { newPasswordField } from '../../chat/signin.js';
 import { listDevices } from './devices.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
-import { askNow } from '../../net/connection.js';
-import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
-import { checkSame, grant } from '../../chat/namesake.js';
-import { authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
-import { Refusal, needsUpgrade } from '../../net/refusals.js';
-import { runNow } from '../../net/sender.js';
-import { newPasswordField } from '../../chat/signin.js';
-import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 
 /** @typedef {Received.Account} Account */
 

@@ -1,6 +1,10 @@
 // The administration: its sections, and how the shown one is kept up to date. chat/on_demand.js loads this folder.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { $, el, fill, theDialog } from '../../lib/dom.js';
+import { on, sleep } from '../../lib/state.js';
+import { Refusal, addRefusals } from '../../net/refusals.js';
+import { erasing } from '../../chat/on_demand.js';
 import { accountsSection } from './accounts.js';
 import { clusterSection } from './cluster.js';
 import { hooksSection } from './hooks.js';
@@ -10,10 +14,6 @@ import { reportsSection } from './reports.js';
 import { retentionSection } from './retention.js';
 import { roomsSection } from './rooms.js';
 import { settingsSection } from './settings.js';
-import { $, el, fill, theDialog } from '../../lib/dom.js';
-import { erasing } from '../../chat/on_demand.js';
-import { Refusal, addRefusals } from '../../net/refusals.js';
-import { on, sleep } from '../../lib/state.js';
 
 export { manageAccount } from './accounts.js';
 export { showDevices } from './devices.js';

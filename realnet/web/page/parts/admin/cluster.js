@@ -1,13 +1,13 @@
 // Servers, files, backups and certificates, as parleyd status --json has them. This needs no majority.
 
 /** @import { Section } from './admin.js' */
+import { el } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { LEVEL, request } from '../../net/connection.js';
+import { Refusal } from '../../net/refusals.js';
+import { dateAndTime } from '../../chat/text.js';
 import { describeFiles } from './files.js';
 import { duration, showRows, tag } from './elements.js';
-import { LEVEL, request } from '../../net/connection.js';
-import { el } from '../../lib/dom.js';
-import { Refusal } from '../../net/refusals.js';
-import { count } from '../../lib/numbers.js';
-import { dateAndTime } from '../../chat/text.js';
 
 /** @typedef {{every_ms: number, age_ms: number, error?: string, notes?: string[]}} Backups age_ms is -1 if there is no good one */
 

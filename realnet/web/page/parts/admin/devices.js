@@ -1,12 +1,12 @@
 // The devices on which an account is signed in. Everybody ends their own, and administrators those of all.
 
-import { duration } from './elements.js';
-import { askNow } from '../../net/connection.js';
 import { button, confirm, dialog, el, load, thisDialog } from '../../lib/dom.js';
-import { checkSame } from '../../chat/namesake.js';
-import { runNow } from '../../net/sender.js';
 import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
+import { checkSame } from '../../chat/namesake.js';
 import { dateAndTime } from '../../chat/text.js';
+import { duration } from './elements.js';
 
 const HOUR_MS = 3600000; // a server knows the time of the last use no better
 

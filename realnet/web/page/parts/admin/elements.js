@@ -1,8 +1,8 @@
 // What the sections of the administration are built from: rows, lists with a search, durations, and secret links.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { button, dialog, el, field, fill, inputOf, reconcile, showError, textFields, theDialog } from '../../lib/dom.js';
 import { base64 } from '../../lib/bytes.js';
+import { button, dialog, el, field, fill, inputOf, reconcile, showError, textFields, theDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 
 const STEP = 100; // rows that a list shows at first, and adds for More

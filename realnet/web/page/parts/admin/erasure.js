@@ -1,12 +1,12 @@
 // Deleting a room, and erasing an account. A server first says what would go, and the administrator types the name again.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { askNow } from '../../net/connection.js';
 import { $, button, closeDialog, dialog, el, field, form, formDialog, thisDialog, toast } from '../../lib/dom.js';
-import { oneLine, titleOf } from '../../chat/people.js';
+import { count, size } from '../../lib/numbers.js';
+import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { count, size } from '../../lib/numbers.js';
+import { oneLine, titleOf } from '../../chat/people.js';
 
 export const FINAL = 'That cannot be undone. Backups keep their copies until they are pruned.';
 

@@ -1,11 +1,11 @@
 // The webhooks of all rooms. Administrators can revoke any; those who manage a room make them.
 
 /** @import { Section } from './admin.js' */
-import { searchList } from './elements.js';
-import { askNow } from '../../net/connection.js';
 import { el } from '../../lib/dom.js';
-import { directory } from '../../chat/people.js';
 import { count } from '../../lib/numbers.js';
+import { askNow } from '../../net/connection.js';
+import { directory } from '../../chat/people.js';
+import { searchList } from './elements.js';
 
 /** @returns {Section} */
 export function hooksSection() {

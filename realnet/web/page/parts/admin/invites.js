@@ -1,12 +1,12 @@
 // Invites: making one, and those that are open.
 
 /** @import { Section } from './admin.js' */
-import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './elements.js';
-import { askNow } from '../../net/connection.js';
 import { button, checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
-import { runNow } from '../../net/sender.js';
-import { knowsLevel7, state } from '../../lib/state.js';
 import { count } from '../../lib/numbers.js';
+import { knowsLevel7, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
+import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './elements.js';
 
 /** idOf is how the commands name an invite. @param {string} hash */
 const idOf = (hash) => [...atob(hash).slice(0, 4)].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('');

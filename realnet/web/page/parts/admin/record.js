@@ -1,11 +1,11 @@
 // The record of actions: what administrators and operators did.
 
 /** @import { Section } from './admin.js' */
-import { setText, showRows } from './elements.js';
-import { askNow } from '../../net/connection.js';
 import { button, el } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { dateAndTime } from '../../chat/text.js';
+import { setText, showRows } from './elements.js';
 
 /** @param {number} before @param {number} [limit] */
 const page = async (before, limit) => (await askNow({ listActions: { before, limit } })).actions;

@@ -1,18 +1,18 @@
 // The messages that people have reported. Administrators see them wherever they stand, and remove or leave them.
 
 /** @import { Section } from './admin.js' */
-import { setText, showRows } from './elements.js';
-import { filesOf, renderFiles, textOf, whyNoText } from '../../chat/attachments.js';
-import { askNow } from '../../net/connection.js';
-import { joined } from '../../chat/conversations.js';
 import { button, confirm, el } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { isRoom } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { filesOf, renderFiles, textOf, whyNoText } from '../../chat/attachments.js';
+import { joined } from '../../chat/conversations.js';
 import { erasing } from '../../chat/on_demand.js';
 import { authorOf, headingOf, nameOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
-import { aboutMessage, runNow } from '../../net/sender.js';
-import { isRoom } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 import { dateAndTime, renderText } from '../../chat/text.js';
+import { setText, showRows } from './elements.js';
 
 /** @typedef {{m: Received.Message & {name: string}, where: string, reports: Omit<Received.Report, 'hit'>[]}} Case a message, and all reports on it */
 

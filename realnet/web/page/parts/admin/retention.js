@@ -1,16 +1,16 @@
 // For how long the cluster and single rooms keep messages.
 
 /** @import { Section } from './admin.js' */
-import { FINAL, filesIn, nameOfRoom } from './erasure.js';
-import { row, showRows } from './elements.js';
-import { askNow } from '../../net/connection.js';
-import { keptFor } from '../../chat/conversations.js';
 import { checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
-import { headingOf, titleOf } from '../../chat/people.js';
+import { count } from '../../lib/numbers.js';
+import { hasErasure } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { hasErasure } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
+import { keptFor } from '../../chat/conversations.js';
+import { headingOf, titleOf } from '../../chat/people.js';
+import { FINAL, filesIn, nameOfRoom } from './erasure.js';
+import { row, showRows } from './elements.js';
 
 /** @typedef {{id: number, name: string}} Room */
 

@@ -1,16 +1,16 @@
 // All rooms, also private and archived ones. An administrator manages those that have no owner, and reads none without being a member.
 
 /** @import { Section } from './admin.js' */
+import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { hasErasure } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { Refusal } from '../../net/refusals.js';
+import { linkTo } from '../../chat/conversations.js';
+import { directory, headingOf, showFromDirectory, titleOf } from '../../chat/people.js';
 import { deleteRoom } from './erasure.js';
 import { row, searchList, tag } from './elements.js';
 import { clusterRetention } from './retention.js';
-import { askNow } from '../../net/connection.js';
-import { linkTo } from '../../chat/conversations.js';
-import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
-import { directory, headingOf, showFromDirectory, titleOf } from '../../chat/people.js';
-import { Refusal } from '../../net/refusals.js';
-import { hasErasure } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 
 /** @typedef {Received.RoomOverview} Room */
 

@@ -1,11 +1,11 @@
 // The settings. The server says which there are, with values and ranges, and decides about a change. This file adds only words.
 
 /** @import { Section } from './admin.js' */
-import { row, showRows } from './elements.js';
-import { askNow } from '../../net/connection.js';
 import { checkbox, dialog, el, field, formDialog, toast } from '../../lib/dom.js';
+import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { refreshPolicy } from '../../chat/signin.js';
+import { row, showRows } from './elements.js';
 
 /**
  * WORDS has a title and an explanation for each setting, in groups. TestPageExplainsEverySetting keeps it complete.

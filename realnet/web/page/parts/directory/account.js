@@ -1,14 +1,14 @@
 // The dialog about one's own account.
 
-import { askNow, request } from '../../net/connection.js';
-import { editProfile } from './card.js';
 import { button, checkbox, confirm, dialog, el, field, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state } from '../../lib/state.js';
+import { askNow, request } from '../../net/connection.js';
+import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { notifying, showOnDemand } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
-import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { newPasswordField } from '../../chat/signin.js';
-import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
+import { editProfile } from './card.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
 

@@ -1,11 +1,11 @@
 // A person's card, and the form for one's own.
 
-import { askNow } from '../../net/connection.js';
-import { photoField } from './photo.js';
 import { button, closeDialog, dialog, el, field, fill, formDialog, showError, thisDialog, toast } from '../../lib/dom.js';
+import { knowsLevel7, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf, runLevel7 } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
-import { knowsLevel7, state } from '../../lib/state.js';
+import { photoField } from './photo.js';
 
 /** The parts of a profile, in the order of their bits in SetProfile.parts. */
 const PARTS = /** @type {const} */ ([

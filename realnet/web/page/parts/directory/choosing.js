@@ -1,11 +1,11 @@
 // The dialogs with a list of people: the directory, choosing one person, and choosing whom to write to.
 
+import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
+import { knowsLevel7, state } from '../../lib/state.js';
+import { Refusal } from '../../net/refusals.js';
+import { labelOf, nameOf } from '../../chat/people.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
-import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
-import { labelOf, nameOf } from '../../chat/people.js';
-import { Refusal } from '../../net/refusals.js';
-import { knowsLevel7, state } from '../../lib/state.js';
 
 const MAX_OTHERS = 8;
 

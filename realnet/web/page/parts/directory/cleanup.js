@@ -1,9 +1,9 @@
 // Dialogs that clean up after somebody who made too many rooms or invitations.
 
-import { loadConversations } from '../../chat/conversations.js';
 import { el, field, formDialog, toast } from '../../lib/dom.js';
-import { runNow } from '../../net/sender.js';
 import { count } from '../../lib/numbers.js';
+import { runNow } from '../../net/sender.js';
+import { loadConversations } from '../../chat/conversations.js';
 
 /**
  * repeat gives a command until it has nothing left to do, and adds up what it did.

@@ -1,12 +1,12 @@
 // A list of people with a search field. It shows what the page knows at once, and then what a server says.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { button, el, field, fill, load, reconcile, textFields, thisDialog } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { joined } from '../../chat/conversations.js';
-import { button, el, field, fill, load, reconcile, textFields, thisDialog } from '../../lib/dom.js';
 import { avatarOf, everybody, isDirectoryShort, nameOf, onPeople, personOf, updateDirectory } from '../../chat/people.js';
-import { state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 import { fold } from '../../chat/text.js';
 
 const STEP = 50; // rows that a list shows at first, and adds for More

@@ -1,10 +1,10 @@
 // Sets and removes one's own photo. A change holds at once, whether or not the rest of the profile is saved.
 
-import { askNow } from '../../net/connection.js';
 import { button, clearErrors, el, fill, showError } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { uploading } from '../../chat/on_demand.js';
 import { askAbout, avatarOf, personOf, runLevel7 } from '../../chat/people.js';
-import { state } from '../../lib/state.js';
 
 const HINT = 'PNG, JPEG, GIF or WebP. Others see its middle, as a square.';
 

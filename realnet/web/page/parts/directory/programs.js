@@ -1,14 +1,14 @@
 // Webhooks and bots. The page draws each token and sends only its hash, so a token can be shown only once.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { askNow } from '../../net/connection.js';
+import { base64, utf8 } from '../../lib/bytes.js';
 import { button, closeDialog, confirm, dialog, el, field, fill, form, inputOf, load, thisDialog, toast } from '../../lib/dom.js';
-import { checkSame } from '../../chat/namesake.js';
-import { askAbout, headingOf, runLevel7, titleOf } from '../../chat/people.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { NAME_RULE, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { state } from '../../lib/state.js';
-import { base64, utf8 } from '../../lib/bytes.js';
+import { checkSame } from '../../chat/namesake.js';
+import { askAbout, headingOf, runLevel7, titleOf } from '../../chat/people.js';
 import { dateAndTime, when } from '../../chat/text.js';
 
 /** @typedef {{id: number, name: string, archived: boolean}} Room */

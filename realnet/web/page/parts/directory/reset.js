@@ -1,11 +1,11 @@
 // A forgotten password, and choosing a new one with a reset link: /reset#NAME.CODE.
 // A personal invite is such a link for an account without a password, and has /welcome behind it. That changes only the words.
 
-import { request } from '../../net/connection.js';
 import { button, el, field, fill, form, isolated } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { request } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { deviceLabel, newPasswordField, refreshPolicy, showCard } from '../../chat/signin.js';
-import { state } from '../../lib/state.js';
 
 let unanswered = false; // an attempt may have used the link. Then the new password works
 

@@ -1,13 +1,13 @@
 // A room's name, its old names, who reads its history, how long it keeps that, its webhooks, and bringing it back from the archive.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { keptFor } from '../../chat/conversations.js';
-import { showHooks } from './programs.js';
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
+import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
+import { NAME_RULE } from '../../net/refusals.js';
+import { keptFor } from '../../chat/conversations.js';
 import { administration } from '../../chat/on_demand.js';
 import { oneLine, runLevel7, titleOf } from '../../chat/people.js';
-import { NAME_RULE } from '../../net/refusals.js';
-import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
+import { showHooks } from './programs.js';
 
 const RULE = 'Up to 80 letters and digits in any script, with . _ or - between them. Spaces become hyphens.';
 

@@ -3,20 +3,20 @@
 
 /** @import { Alerts, Conversation } from '../../chat/conversations.js' */
 /** @import { Op } from '../../chat/rooms.js' */
-import { askNow } from '../../net/connection.js';
-import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
-import { showCard } from './card.js';
-import { chooseOne } from './choosing.js';
-import { cleanRooms, leaveRooms } from './cleanup.js';
-import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './room_settings.js';
 import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, load, thisDialog } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { isRoom, knowsLevel7, on, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
+import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
 import { grant } from '../../chat/namesake.js';
 import { administration, notifying } from '../../chat/on_demand.js';
 import { avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
-import { runNow } from '../../net/sender.js';
-import { isRoom, knowsLevel7, on, state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
+import { showCard } from './card.js';
+import { chooseOne } from './choosing.js';
+import { cleanRooms, leaveRooms } from './cleanup.js';
+import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './room_settings.js';
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
 

@@ -7,12 +7,12 @@
 //   reports.js  reporting and removing a message, and the number of open reports
 
 /** @import { EventPush, IsErased } from '../../lib/state.js' */
+import { $, fill, theDialog, toast } from '../../lib/dom.js';
+import { emit, hasErasure, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { NO_CONVERSATION, findConversation, joined, linkTo, loadConversations } from '../../chat/conversations.js';
-import { $, fill, theDialog, toast } from '../../lib/dom.js';
-import './stored.js';
 import { askAbout, everybody, titleOf } from '../../chat/people.js';
-import { emit, hasErasure, on, state } from '../../lib/state.js';
+import './stored.js';
 
 export { remove, report, reportsBadge, showOpenReports } from './reports.js';
 

@@ -1,13 +1,13 @@
 // Reporting and removing a message, and the number of open reports that administrators see.
 
 /** @import { Text } from '../../chat/attachments.js' */
-import { renderBrief } from '../../chat/attachments.js';
-import { ask } from '../../net/connection.js';
-import { $, confirm, el, field, fill, formDialog, toast } from '../../lib/dom.js';
-import { nameOf, oneLine } from '../../chat/people.js';
-import { aboutMessage, runNow } from '../../net/sender.js';
-import { hasErasure, on, state } from '../../lib/state.js';
 import { utf8 } from '../../lib/bytes.js';
+import { $, confirm, el, field, fill, formDialog, toast } from '../../lib/dom.js';
+import { hasErasure, on, state } from '../../lib/state.js';
+import { ask } from '../../net/connection.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { renderBrief } from '../../chat/attachments.js';
+import { nameOf, oneLine } from '../../chat/people.js';
 
 /** @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject a message. name: of its author */
 

@@ -4,13 +4,13 @@
 
 /** @import { Message } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { textOf } from '../../chat/attachments.js';
-import { ask, hasSurvived } from '../../net/connection.js';
-import { pushedMessage, threadMessages } from '../../chat/conversations.js';
-import { Refusal } from '../../net/refusals.js';
-import { panes } from '../../chat/routes.js';
-import { update } from '../../net/sender.js';
 import { accountKey, hasErasure, on, sleep, state, store, stored } from '../../lib/state.js';
+import { ask, hasSurvived } from '../../net/connection.js';
+import { Refusal } from '../../net/refusals.js';
+import { update } from '../../net/sender.js';
+import { textOf } from '../../chat/attachments.js';
+import { pushedMessage, threadMessages } from '../../chat/conversations.js';
+import { panes } from '../../chat/routes.js';
 
 const PAGE = 20; // messages in an answer, which may cover several receipts
 const PAUSE_MS = 100; // between questions, so that the user's own go first

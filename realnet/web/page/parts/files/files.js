@@ -1,14 +1,14 @@
 // Fills the boxes that chat/attachments.js has laid out: pictures, players, and cards. Also shows photos, and the rows of a list of files.
 
 /** @import { Child } from '../../lib/dom.js' */
-/** @import { Shared } from '../../chat/attachments.js' */
 /** @import { IsErased } from '../../lib/state.js' */
-import { kindOf } from '../../chat/attachments.js';
+/** @import { Shared } from '../../chat/attachments.js' */
 import { button, el, fill, icon } from '../../lib/dom.js';
+import { size } from '../../lib/numbers.js';
+import { on } from '../../lib/state.js';
+import { kindOf } from '../../chat/attachments.js';
 import { DOWNLOAD, downloadLink, evict, isFinal, loadInto } from './source.js';
 import { pictureButton } from './viewer.js';
-import { on } from '../../lib/state.js';
-import { size } from '../../lib/numbers.js';
 
 const PREVIEW_PX = 800; // a server's previews are no larger
 const MAX_ANIMATION = 8 << 20; // bytes of a GIF that moves in the conversation. A larger one moves in the large view

@@ -4,9 +4,9 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { el } from '../../lib/dom.js';
+import { on, sleep } from '../../lib/state.js';
 import { explain } from '../../net/refusals.js';
 import { chosenServer, findServer } from '../../net/servers.js';
-import { on, sleep } from '../../lib/state.js';
 
 /** @typedef {HTMLImageElement | HTMLMediaElement} Target */
 

@@ -1,13 +1,13 @@
 // The large view of a picture. It goes through all pictures of the timeline from which it was opened.
 
 /** @import { Shared } from '../../chat/attachments.js' */
-import { pushedMessage } from '../../chat/conversations.js';
 import { $, clearErrors, closeDialog, dialog, el, fill, icon, showError, theDialog, thisDialog } from '../../lib/dom.js';
-import { DOWNLOAD, Unavailable, downloadLink, loadInto } from './source.js';
-import { nameOf } from '../../chat/people.js';
-import { on } from '../../lib/state.js';
 import { size } from '../../lib/numbers.js';
+import { on } from '../../lib/state.js';
+import { pushedMessage } from '../../chat/conversations.js';
+import { nameOf } from '../../chat/people.js';
 import { dateAndTime } from '../../chat/text.js';
+import { DOWNLOAD, Unavailable, downloadLink, loadInto } from './source.js';
 
 /** @typedef {{f: Received.File, m: Shared}} Picture */
 

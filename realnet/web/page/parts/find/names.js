@@ -2,11 +2,11 @@
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
+import { el } from '../../lib/dom.js';
+import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { isWritable, joined, linkTo, unreadIn } from '../../chat/conversations.js';
-import { el } from '../../lib/dom.js';
 import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
-import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/state.js';
 import { fold } from '../../chat/text.js';
 
 /** @typedef {Option & {href: string, fit: number, near: boolean, lastIndex: number}} Name near: a member, or a conversation of the user's */

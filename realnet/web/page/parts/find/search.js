@@ -1,17 +1,17 @@
 // Searching, and the hits in the search dialog.
 
 /** @import { Values } from '../../lib/dom.js' */
-import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
-import { askNow, request } from '../../net/connection.js';
-import { linkTo, pushedMessage } from '../../chat/conversations.js';
 import { button, checkbox, el, fill, textFields, theDialog } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { knowsLevel7, on, sleep, state } from '../../lib/state.js';
+import { askNow, request } from '../../net/connection.js';
+import { Refusal, explain } from '../../net/refusals.js';
+import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
+import { linkTo, pushedMessage } from '../../chat/conversations.js';
 import { fetchAgain } from '../../chat/drafts.js';
 import { titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
-import { Refusal, explain } from '../../net/refusals.js';
 import { renderOrigin } from '../../chat/row.js';
-import { knowsLevel7, on, sleep, state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 
 const SNIPPET = 240; // characters
 const MATCHES_MS = 1500; // so long hits wait for their highlights

@@ -2,10 +2,10 @@
 
 /** @import { Option } from './list.js' */
 import { clearErrors, el, textFields } from '../../lib/dom.js';
+import { remember, state } from '../../lib/state.js';
 import { OptionList, ROWS, complete } from './list.js';
 import { Directory, EXACT, byFit } from './names.js';
 import { lastWords, moveFocus, searchParts } from './search.js';
-import { remember, state } from '../../lib/state.js';
 
 const JUMP = /^\s*([@#]?)([^:"*]*?)\s*$/;
 const FILTER = /(?<=^|\s)(from|in):([@#]?)([^\s"]*)$/i;

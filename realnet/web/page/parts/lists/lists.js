@@ -1,20 +1,20 @@
 // The dialogs that list messages: followed threads, the user's mentions, and the pins and files of a conversation. chat/activity_lists.js opens them.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { button, el, fill, reconcile, showError } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { on, state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { activityOf, onActivity, pin } from '../../chat/activity.js';
 import { followedThreads } from '../../chat/activity_lists.js';
 import { filesOf, renderBrief } from '../../chat/attachments.js';
-import { askNow } from '../../net/connection.js';
 import { isWritable, joined, pushedMessage } from '../../chat/conversations.js';
-import { button, el, fill, reconcile, showError } from '../../lib/dom.js';
 import { fetchAgain } from '../../chat/drafts.js';
 import { isHidden } from '../../chat/hidden_mentions.js';
 import { fileViews } from '../../chat/on_demand.js';
 import { avatarOf, nameOf, titleOf } from '../../chat/people.js';
 import { linkToMessage, linkToThread } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
-import { on, state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 import { when } from '../../chat/text.js';
 
 /** @typedef {{hit: Received.Hit, m: Received.Message, part?: number}} Item part: which of its files a row shows */

@@ -6,11 +6,11 @@
 //   alerts ID, all ID   the browser's own choice, below level 7. A page of version 0.2 knows only the first, and cannot take 'all' there
 
 /** @import { Alerts } from '../../chat/conversations.js' */
+import { accountKey, on, state, store, stored } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
-import { joined, renderList } from '../../chat/conversations.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { run, runNow } from '../../net/sender.js';
-import { accountKey, on, state, store, stored } from '../../lib/state.js';
+import { joined, renderList } from '../../chat/conversations.js';
 
 export const PAUSED_FOR_EVER = Number.MAX_SAFE_INTEGER;
 

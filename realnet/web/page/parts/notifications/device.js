@@ -3,12 +3,12 @@
 // The browser and the cluster each hold the subscription, and either can lose it. reconcile makes them agree. It runs in one tab at a
 // time, and repairs only a few times an hour, so nothing that goes on breaking a subscription can cause a loop.
 
+import { base64 } from '../../lib/bytes.js';
+import { on, sleep, state, store, stored } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
-import { account, hasAccountSettings, refresh, settingsChanged, whenFresh } from './account.js';
 import { Refusal } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
-import { on, sleep, state, store, stored } from '../../lib/state.js';
-import { base64 } from '../../lib/bytes.js';
+import { account, hasAccountSettings, refresh, settingsChanged, whenFresh } from './account.js';
 
 /**
  * @typedef {object} Memory what all tabs know of the browser's one subscription, whichever account has made it

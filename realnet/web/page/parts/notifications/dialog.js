@@ -1,16 +1,16 @@
 // The dialog Notifications, the offer after a first message, and the sign of a pause in the sidebar.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { call } from '../../net/connection.js';
 import { $, button, checkbox, dialog, el, field, fill, focusKeeper, form, icon, inputOf, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { on, state, store, stored } from '../../lib/state.js';
+import { call } from '../../net/connection.js';
+import { Refusal, explain } from '../../net/refusals.js';
+import { textsIn } from '../../net/sender.js';
+import { clock, dateAndTime } from '../../chat/text.js';
 import { PAUSED_FOR_EVER, account, changeSettings, hasAccountSettings, isPaused, isSilent, onSettings, settings, settingsChanged, whenFresh } from './account.js';
 import { choice, endWebPush, failure, hasWebPush, isOn, obstacle, permission, prepare, replaceSubscription, turnOn } from './device.js';
 import { show } from './shown.js';
-import { Refusal, explain } from '../../net/refusals.js';
-import { textsIn } from '../../net/sender.js';
-import { on, state, store, stored } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
-import { clock, dateAndTime } from '../../chat/text.js';
 
 const MORNING = 8; // the hour at which a pause until tomorrow ends
 const ANSWER = 'Answer the browser’s question. It may stand beside the address.';

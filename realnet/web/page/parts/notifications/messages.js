@@ -2,19 +2,19 @@
 // Messages that come while the page has no connection, or during a pause, form a gap. What is still unread of them is notified afterwards.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
-import { summaryOf } from '../../chat/attachments.js';
+import { count } from '../../lib/numbers.js';
+import { hasBroadcasts, isGroup, isRoom, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
+import { summaryOf } from '../../chat/attachments.js';
 import { alertsOf, joined, levelOf, linkTo, pushedMessage, threadMessages } from '../../chat/conversations.js';
-import { isSilent, onSettings, settings, whenFresh } from './account.js';
-import { hasWebPush, isOn } from './device.js';
-import { show, threadActivity } from './shown.js';
 import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
 import { panes } from '../../chat/routes.js';
 import { isShownIn, rootOf } from '../../chat/span.js';
-import { hasBroadcasts, isGroup, isRoom, on, state } from '../../lib/state.js';
-import { count } from '../../lib/numbers.js';
 import { broadcastIn, mentions } from '../../chat/text.js';
+import { isSilent, onSettings, settings, whenFresh } from './account.js';
+import { hasWebPush, isOn } from './device.js';
+import { show, threadActivity } from './shown.js';
 
 const LOOK_BACK = 50; // messages of a conversation that are read after a gap
 const MAX_CONVERSATIONS = 5; // the others share one notification

@@ -1,15 +1,15 @@
 // Showing the page's own notifications, and closing those and the pushed ones when their messages are read. Also the icon's number.
 
-import { onActivity, takeActivity } from '../../chat/activity.js';
+import { hasErasure, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
+import { aboutMessage, run } from '../../net/sender.js';
+import { onActivity, takeActivity } from '../../chat/activity.js';
 import { badgeCount, joined } from '../../chat/conversations.js';
 import { showBadge } from '../../chat/installed.js';
+import { goTo } from '../../chat/places.js';
+import { rootOf } from '../../chat/span.js';
 import { account } from './account.js';
 import { registration } from './device.js';
-import { goTo } from '../../chat/places.js';
-import { aboutMessage, run } from '../../net/sender.js';
-import { rootOf } from '../../chat/span.js';
-import { hasErasure, on, state } from '../../lib/state.js';
 
 /** @typedef {{conversation?: number, seq?: number, root?: number}} Subject the newest message that a notification stands for. root: only that thread shows it */
 

@@ -1,11 +1,11 @@
 // The dialog in which the user picks an emoji. It stands beside its button, and is a sheet on phones.
 
 /** @import { Category, Entry } from './table.js' */
-import { recentEmoji } from '../../chat/activity.js';
 import { button, clearErrors, closeDialog, dialog, el, fill, showError, theDialog } from '../../lib/dom.js';
-import { entryOf, loadCategories, search, withTone } from './table.js';
-import { store, stored } from '../../lib/state.js';
 import { count } from '../../lib/numbers.js';
+import { store, stored } from '../../lib/state.js';
+import { recentEmoji } from '../../chat/activity.js';
+import { entryOf, loadCategories, search, withTone } from './table.js';
 
 const COLUMNS = 8; // as in picker.css
 const MAX_FOUND = 200;

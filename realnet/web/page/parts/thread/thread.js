@@ -1,18 +1,18 @@
 // The pane of a thread: its root and its replies, a composer, and following. chat/routes.js opens and closes it.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
+import { $, button, el, fill, reconcile, speak } from '../../lib/dom.js';
+import { on, state } from '../../lib/state.js';
+import { aboutMessage, run } from '../../net/sender.js';
 import { activityOf, onActivity } from '../../chat/activity.js';
 import { summaryOf, whyNoText } from '../../chat/attachments.js';
 import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
-import { $, button, el, fill, reconcile, speak } from '../../lib/dom.js';
 import { noteRoot } from '../../chat/drafts.js';
 import { pendingInThread } from '../../chat/pending.js';
 import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
-import { aboutMessage, run } from '../../net/sender.js';
 import { rootOf } from '../../chat/span.js';
-import { on, state } from '../../lib/state.js';
 import { beginning, renderPlain } from '../../chat/text.js';
 import { Timeline } from '../../chat/timeline.js';
 

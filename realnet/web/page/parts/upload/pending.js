@@ -2,10 +2,10 @@
 // Every tab does so. Each move is a change of the box that finds nothing to do the second time, so a message is sent once.
 
 /** @import { Uploaded } from './store.js' */
-import { withFiles } from '../../chat/attachments.js';
 import { el, fill, isolated } from '../../lib/dom.js';
-import { textsIn, unsentTexts, update } from '../../net/sender.js';
 import { accountKey, on, sleep } from '../../lib/state.js';
+import { textsIn, unsentTexts, update } from '../../net/sender.js';
+import { withFiles } from '../../chat/attachments.js';
 import { forget, uploadOf } from './queue.js';
 import { keptIDs } from './store.js';
 import { idOf } from './transfer.js';

@@ -5,9 +5,9 @@
 
 /** @import { Stored, Uploaded } from './store.js' */
 /** @import { Watcher } from './transfer.js' */
+import { on, position } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, run, update } from '../../net/sender.js';
-import { on, position } from '../../lib/state.js';
 import { withoutLocation } from './location.js';
 import { drawThumbnail } from './picture.js';
 import { erase, read, write } from './store.js';

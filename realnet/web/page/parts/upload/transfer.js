@@ -1,8 +1,8 @@
 // Sends the bytes of one file to a server, and to another one if that fails. It also has the words for what servers refuse.
 
+import { sleep, state } from '../../lib/state.js';
 import { explain } from '../../net/refusals.js';
 import { chosenServer, findServer } from '../../net/servers.js';
-import { sleep, state } from '../../lib/state.js';
 
 /** @typedef {{code: string, label?: string, why?: string}} Refused */
 /** @typedef {{signal?: AbortSignal, onprogress?(fraction: number): void, onwait?(why: string): void}} Watcher */

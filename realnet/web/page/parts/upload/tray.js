@@ -3,14 +3,14 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { CLIP } from '../../chat/attachments.js';
-import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
 import { button, el, fill, icon, isolated, reconcile, speak, toast } from '../../lib/dom.js';
-import { loadDraft, saveDraft } from '../../chat/drafts.js';
+import { count, size } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
 import { explain } from '../../net/refusals.js';
 import { request } from '../../net/servers.js';
-import { state } from '../../lib/state.js';
-import { count, size } from '../../lib/numbers.js';
+import { CLIP } from '../../chat/attachments.js';
+import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
+import { loadDraft, saveDraft } from '../../chat/drafts.js';
 import { listed } from '../../chat/text.js';
 import { mayBePicture } from './picture.js';
 import { attach, forget, onUploads, uploadOf } from './queue.js';

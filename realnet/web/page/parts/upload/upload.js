@@ -3,10 +3,10 @@
 
 /** @import { Watcher } from './transfer.js' */
 import { $, el, fill, theDialog } from '../../lib/dom.js';
-import { titleOf } from '../../chat/people.js';
-import { Refusal } from '../../net/refusals.js';
-import { panes } from '../../chat/routes.js';
 import { on, state } from '../../lib/state.js';
+import { Refusal } from '../../net/refusals.js';
+import { titleOf } from '../../chat/people.js';
+import { panes } from '../../chat/routes.js';
 import { resume } from './pending.js';
 import { drawSquare } from './picture.js';
 import { dropFile, runOnFile, uploadBlob } from './queue.js';
