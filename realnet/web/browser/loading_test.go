@@ -34,11 +34,17 @@ type fileProxy struct {
 	asked  atomic.Int32 // requests of scripts for index.html
 }
 
-func startFileProxy(t *testing.T, c *cluster) *fileProxy {
-	target, err := url.Parse(c.pageOf(1))
-	check(t, err)
+// filesOf answers as one server does.
+func (c *cluster) filesOf(node int) http.HandlerFunc {
+	target, err := url.Parse(c.pageOf(node))
+	check(c.t, err)
 	server := httputil.NewSingleHostReverseProxy(target)
 	server.ErrorLog = log.New(io.Discard, "", 0)
+	return server.ServeHTTP
+}
+
+func startFileProxy(t *testing.T, c *cluster) *fileProxy {
+	server := c.filesOf(1)
 	f := &fileProxy{server: server}
 	f.answer(server.ServeHTTP)
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

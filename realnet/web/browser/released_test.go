@@ -113,8 +113,9 @@ func TestReleasedPage(t *testing.T) {
 }
 
 // Browsers with the service worker of a release stay signed in when the server is upgraded, and keep their drafts, attached files,
-// pending texts and pending uploads. One tab stays open. One is closed, and the worker brings the release's page back first.
-// The third browser has lost the kept page, so only today's code reads what it stored.
+// pending texts and pending uploads. One tab stays open. One is closed and opened as an installed page is, so the worker brings the
+// release's page back first. Both update by themselves. The third browser has lost the kept page, so only today's code reads what it
+// stored. At last all reload without a server.
 func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 	tier.Slow(t)
 	eachRelease(t, chat.Teams, func(t *testing.T, r proctest.Release) {
@@ -141,6 +142,8 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 			tabs = append(tabs, p)
 		}
 		stillOpen, closed, withoutPage := tabs[0], tabs[1], tabs[2]
+		startURL := value[string](closed, "(await (await fetch('/manifest.json')).json()).start_url")
+		stillOpen.staysInUse()
 
 		c.stop()
 		for _, p := range tabs {
@@ -159,10 +162,10 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 		serveAgain()
 		sent := []string{"hello", "pending", fmt.Sprint("the video ", video)}
 		stillOpen.hasSent(sent...)
-		stillOpen.reloadAndWait()
-		closed.do(chromedp.Navigate(c.url))
+		closed.do(chromedp.Navigate(c.url + startURL))
 		withoutPage.do(chromedp.Navigate(c.url))
-		today := value[string](withoutPage, "document.documentElement.dataset.version")
+		today := withoutPage.version()
+		stillOpen.updatesItself(today)
 		inRoom := []string{"a question"}
 		for _, p := range tabs {
 			p.runsVersion(today)
@@ -176,6 +179,10 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 			pane{p, "#talk"}.press("Send")
 			inRoom = append(inRoom, fmt.Sprint("a draft ", plan))
 			p.hasSent(inRoom...)
+		}
+		c.stop()
+		for _, p := range tabs {
+			p.reloadsWithoutServer(today)
 		}
 	})
 }

@@ -1,0 +1,142 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/network"
+
+	"parley/internal/proctest"
+	"parley/internal/tier"
+)
+
+func (p *tab) version() string { return value[string](p, "document.documentElement.dataset.version") }
+
+// staysInUse gives the tab input all the time, so that it finds no quiet moment to update until it is hidden.
+func (p *tab) staysInUse() {
+	p.t.Helper()
+	p.until("setInterval(() => dispatchEvent(new Event('compositionupdate')), 200)")
+}
+
+// updatesItself hides the tab, and waits until it has taken a version. Nobody reloads it.
+func (p *tab) updatesItself(version string) {
+	p.t.Helper()
+	p.until("Start.version === $[0] || (Object.defineProperty(document, 'hidden', { value: true }), !"+wakeUp+")", version)
+	p.runsVersion(version)
+}
+
+// reloadsWithoutServer demands that the worker has all files that a version needs to start. No server may be running.
+func (p *tab) reloadsWithoutServer(version string) {
+	p.t.Helper()
+	devtools(p, network.ClearBrowserCache, "{}")
+	p.reloadAndWait()
+	p.sees("#banner", "Trying again") // main.js writes this
+	p.until("Start.version === $[0]", version)
+}
+
+// opensEveryPart uses each part that loads on demand. It needs an administrator, and a message with this text and a file.
+func (p *tab) opensEveryPart(text string) {
+	p.t.Helper()
+	p.until("all('.files :is(a, button)').length && all('.attach').length")
+	p.act(text, "Add a reaction")
+	p.sees(".picker h3", "")
+	p.clicks("Close", "Mentions")
+	p.sees("*", "Nobody has mentioned you yet")
+	p.clicks("Close", "Search")
+	p.sees("small", "All words must occur")
+	p.clicks("Close", "Settings", "Notifications")
+	p.sees("#notify-device", "")
+	p.click("Close")
+	p.act(text, "Reply in thread")
+	p.sees("#thread .body", text)
+	p.clicks("Close the thread", "Administration")
+	p.sees(".tabs", "Accounts")
+	p.click("Close")
+	p.until("[...document.getElementById('on-demand').content.children].every((link) => document.head.querySelector(`[href='${link.getAttribute('href')}']`))")
+}
+
+// Tabs of 0.3, whose files are in no folders, go through a rolling upgrade behind a proxy. They load their parts during and after it,
+// and update by themselves. A draft, a pending text and a pending upload outlast that, and a reload without any server.
+func TestReleasedTabInRollingUpgrade(t *testing.T) {
+	tier.Nightly(t, "promises")
+	release := proctest.Named("0.3")
+	upgrade := install(t, release)
+	c := startCluster(t, 3)
+	restart := func(node int) *process { return c.restart(node, "--web", strings.TrimPrefix(c.pageOf(node), "http://")) }
+	f := startFileProxy(t, c)
+	ada, bob, cy := c.signUpAdmin(f.url), open(t, f.url).signUp("bob"), open(t, f.url).signUp("cy")
+	released := ada.version()
+	const keepsAdministration = "(await (await caches.open('page')).keys()).some((r) => r.url.includes($[0]) && r.url.endsWith('/admin.js'))"
+	ada.until(wakeUp+", "+keepsAdministration, released)
+	for _, p := range []*tab{ada, bob, cy} {
+		p.hasKept()
+		p.staysInUse()
+	}
+
+	// The proxy answers with both versions. A member's browser has not kept the list of devices, and finds a server that has it.
+	c.kill(2)
+	upgrade()
+	n2 := restart(2)
+	f.answer(inTurns(c.filesOf(2), c.filesOf(2), c.filesOf(1)))
+	cy.clicks("Settings", "Devices")
+	cy.sees(".devices", "This device")
+	cy.click("Close")
+
+	// It answers only with today's. Old tabs keep the new files beside their own.
+	c.kill(1)
+	n1 := restart(1)
+	f.answer(c.filesOf(1))
+	today := value[string](ada, "(await Start.fetchPage()).version")
+	cy.updatesItself(today)
+	cy.until("!"+keepsAdministration, today)
+	ada.until(wakeUp+", "+keepsAdministration, today)
+	devtools(ada, network.ClearBrowserCache, "{}")
+	room, _ := ada.roomAndThread()
+	plan, video := onDisk(t, "plan.pdf", noise(3000)), onDisk(t, "video.bin", noise(100<<10))
+	room.choose(plan)
+	ada.hasStored(1)
+	ada.say("the plan")
+	ada.opensEveryPart("the plan")
+
+	// No server has the part that Bob lacks. His tab says so, and has it after the update.
+	bob.clicks("Settings", "Devices")
+	bob.sees(".error", "or the servers were upgraded")
+	bob.click("Close")
+	bob.updatesItself(today)
+	bob.clicks("Settings", "Devices")
+	bob.sees(".devices", "This device")
+
+	// Without a majority, all that Ada writes is still in her browser when the tab updates.
+	c.stop()
+	n2.stop()
+	ada.say("pending")
+	ada.sees("#pending", "pending")
+	room.choose(video)
+	ada.until(keptFiles + " === 1")
+	ada.say("the video")
+	ada.sees("#pending .tile", "video.bin")
+	room.draft("a draft")
+	ada.runsVersion(released)
+	ada.updatesItself(today)
+	n1.stop()
+	f.answer(badGateway)
+	ada.reloadsWithoutServer(today)
+
+	// The servers return, but the proxy passes no file on. So each part comes from what the old tab has kept.
+	restart(1)
+	install(t, release)
+	restart(3)
+	room.composes("a draft", "")
+	ada.hasSent(fmt.Sprint("the plan ", plan), "pending", fmt.Sprint("the video ", video))
+	ada.opensEveryPart("the plan")
+	ada.lookIfAsked("updated")
+
+	// The upgrade is taken back.
+	f.answer(c.filesOf(3))
+	ada.reloadAndWait()
+	ada.runsVersion(released)
+	room.composes("a draft", "")
+}
