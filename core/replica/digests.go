@@ -108,7 +108,7 @@ func (m *Machine) punctuateDeadline() time.Duration {
 
 // at gives what is known of an index; nil: nothing.
 func (c *comparing) at(i raft.Index) *Digests {
-	for k := range c.list {
+	for k := len(c.list) - 1; k >= 0; k-- { // each step asks for one of the newest
 		if c.list[k].Index == i {
 			return &c.list[k]
 		}
@@ -170,10 +170,17 @@ func (m *Machine) digestsTold(now time.Duration, from raft.ID, d *Digests, out *
 }
 
 // ofVoters gives the digests of those who voted at that index, and how many they were. Learners are judged, and have no voice.
+// The result may be all itself, so callers only read it.
 func (m *Machine) ofVoters(all *Digests) (*Digests, int) {
-	c := m.raft.MembersAt(all.Index)
-	of := slices.DeleteFunc(slices.Clone(all.Of), func(v VoterDigest) bool { return !c.Votes(v.Voter) })
-	return &Digests{Index: all.Index, Of: of}, len(slices.DeleteFunc(c.IDs(), func(id raft.ID) bool { return !c.Votes(id) }))
+	c, voters := m.raft.MembersAt(all.Index), 0
+	for i := range c.Servers {
+		voters += int(flag(c.Votes(c.Servers[i].ID)))
+	}
+	learner := func(v VoterDigest) bool { return !c.Votes(v.Voter) }
+	if !slices.ContainsFunc(all.Of, learner) {
+		return all, voters
+	}
+	return &Digests{Index: all.Index, Of: slices.DeleteFunc(slices.Clone(all.Of), learner)}, voters
 }
 
 // agreement is what digests at one index come to.

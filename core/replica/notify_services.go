@@ -57,10 +57,16 @@ func (s *service) isFailing(now time.Duration) bool {
 func (m *Machine) webPushStatus() WebPushStatus {
 	status := WebPushStatus{Off: m.chat.WebPush().Off, Unconfirmed: m.pushUnconfirmed(), Waiting: m.chat.AlertCount()}
 	line := func(name string) *ServiceStatus {
-		i, found := slices.BinarySearchFunc(status.Services, name, func(s ServiceStatus, name string) int { return cmp.Compare(s.Name, name) })
-		if !found {
-			status.Services = slices.Insert(status.Services, i, ServiceStatus{Name: name})
+		for i := range status.Services {
+			if status.Services[i].Name == name {
+				return &status.Services[i]
+			}
 		}
+		if status.Services == nil {
+			status.Services = make([]ServiceStatus, 0, 4) // about as many as there are makers of browsers
+		}
+		i, _ := slices.BinarySearchFunc(status.Services, name, func(s ServiceStatus, name string) int { return cmp.Compare(s.Name, name) })
+		status.Services = slices.Insert(status.Services, i, ServiceStatus{Name: name})
 		return &status.Services[i]
 	}
 	for _, s := range m.notifier.services {
@@ -74,7 +80,7 @@ func (m *Machine) webPushStatus() WebPushStatus {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
 			onlyAnother := func(s service) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
-			if slices.ContainsFunc(m.notifier.services, onlyAnother) { // one person's bad endpoint is no outage
+			if l.FailingFor > 0 && slices.ContainsFunc(m.notifier.services, onlyAnother) { // one person's bad endpoint is no outage
 				l.FailingFor = 0
 			}
 		}
