@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/core/session"
 )
 
@@ -84,5 +86,34 @@ func TestASendAllocatesNothingOfItsOwn(t *testing.T) {
 	people := c.signup(batch)
 	if n := testing.AllocsPerRun(100, func() { c.send(people) }); n > 2*batch {
 		t.Errorf("%v allocations for %d sends on three replicas", n, batch)
+	}
+}
+
+// idleStep gives a function that has each of three replicas walk its duties and their deadlines, with nothing to do.
+func idleStep(tb testing.TB) func() {
+	c := newTrio(tb, 0)
+	c.send(c.signup(1))
+	c.pass(time.Second)
+	var out replica.Output
+	return func() {
+		for _, m := range c.machines {
+			if m.Step(c.now, replica.Peer{}, &out); m.Deadline() <= c.now {
+				tb.Fatal("a duty is still due")
+			}
+		}
+	}
+}
+
+func BenchmarkIdleStep(b *testing.B) {
+	step := idleStep(b)
+	for b.Loop() {
+		step()
+	}
+}
+
+// Every Step walks all duties, so one that has nothing to do must not allocate.
+func TestIdleDutiesAllocateNothing(t *testing.T) {
+	if n := testing.AllocsPerRun(100, idleStep(t)); n > 0 {
+		t.Errorf("%v allocations", n)
 	}
 }

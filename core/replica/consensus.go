@@ -183,6 +183,13 @@ func (l *logSize) cut(to raft.Index) {
 	l.compact = to
 }
 
+// sealForCut closes the batch that is due, if entries are to go with it: see mayCut.
+func (m *Machine) sealForCut(now time.Duration, _ *Output) {
+	if m.cfg.CutWithRows {
+		m.sealIfDue(now)
+	}
+}
+
 // mayCut is how many entries may go now. With Config.CutWithRows they wait for the next batch, unless none comes, space is short
 // or the log far too long. The batch's rows then fill the pages that the entries leave, so the store writes these once. And replicas
 // take turns with their batches, so a majority goes on meanwhile.

@@ -228,68 +228,6 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	m.settle(now, out)
 }
 
-// settle does what has become possible or due, whatever came in.
-func (m *Machine) settle(now time.Duration, out *Output) {
-	m.retryReads(now, out)
-	m.retryCalls(now, out)
-	m.retryAttaches(now, out)
-	m.lead(now, out)
-	m.raise(now, out)
-	m.handOver(now, out)
-	m.yield(now, out)
-	m.tellPresence(now, out)
-	m.moveSnapshots(now, out)
-	m.refill(now, out)
-	m.bearLog(now, out)
-	m.repeatDigests(now, out)
-	m.release(now, out)
-	m.punctuate(now, out)
-	m.scrub(now, out)
-	m.resumeShares()
-	m.propose(now, out)
-	m.takeTurns(now, out)
-	m.tendFiles(now, out)
-	m.notify(now, out)
-	m.expire(out)
-	m.sweep(out)
-	m.forwardOperations(now, out)
-	m.forwardRelays(out)
-	m.tickChanges(out)
-	if m.cfg.CutWithRows {
-		m.sealIfDue(now) // so that compact sees the batch
-	}
-	m.compact(now, out)
-	m.dropRotten(now, out)
-	m.dropUnwanted(out)
-	m.purge(out)
-	m.save(now, out)
-	out.Idle = m.idle()
-	if m.fatal != "" {
-		out.Fatal = m.fatal
-	}
-}
-
-// Deadline is when Step(now, Tick{}) is next worth calling.
-func (m *Machine) Deadline() time.Duration {
-	if m.mending != nil {
-		return m.mending.deadline(m)
-	}
-	d := m.raft.Deadline()
-	for _, t := range [...]time.Duration{
-		m.saveDeadline(), m.readDeadline(), m.door.deadline(), m.feeds.deadline(m),
-		m.leadDeadline(), m.handOverDeadline(), m.presenceDeadline(), m.courierDeadline(),
-		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(), m.operationDeadline(),
-		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(), m.changeDeadline(), m.filesDeadline(),
-		m.notifyDeadline(), m.expireDeadline(), m.sweepDeadline(), m.purgeDeadline(), m.relayDeadline(),
-	} {
-		d = min(d, t)
-	}
-	return d
-}
-
-// never is a deadline that does not come.
-const never = time.Duration(1<<63 - 1)
-
 // Role is Status().Raft.Role, for who asks often.
 func (m *Machine) Role() raft.Role { return m.role }
 
