@@ -36,10 +36,9 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.pushReads(out)
 	m.door.activityChanged(m.outcome.Activity)
 	m.pushActivity(out)
-	m.filesApplied()
-	m.pushNotifyChanged(out)
-	m.notifier.texts.forget(m.outcome.Edited)
-	m.erasureApplied(out)
+	m.files.applied(m)
+	m.notifier.applied(m, out)
+	m.erasure.applied(m, out)
 	m.feeds.end(m, m.outcome.Endings, out)
 	if e.Term == m.role.Term && m.leads() {
 		m.ready = true
@@ -85,11 +84,11 @@ func (m *Machine) internalApplied(cmd chat.Command, out *Output) {
 	case chat.ByOperator:
 		m.operated(c, out)
 	case chat.ReserveFile:
-		m.reservationApplied(&c, out)
+		m.files.reservationApplied(m, &c, out)
 	case chat.Post:
-		m.postApplied(&c, out)
+		m.relays.postApplied(m, &c, out)
 	case chat.ImportMessage:
-		m.importApplied(out)
+		m.relays.importApplied(m, out)
 	case chat.LoseFiles:
 		if len(m.outcome.Files) > 0 {
 			m.noteAdministered("the leader", chat.Audit(cmd, &m.outcome), out)

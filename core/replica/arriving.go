@@ -185,3 +185,10 @@ func (m *Machine) installedSnapshot(snap *Snapshot, out *Output) {
 	m.endArriving(*snap, ChunkAck{Next: snap.Size, Done: true, By: c.from}, out)
 	c.complete, c.arriving = nil, nil
 }
+
+// dropArrivingBefore forgets a snapshot from before an index that has partly arrived.
+func (c *courier) dropArrivingBefore(index raft.Index) {
+	if c.arriving != nil && c.arriving.snap.Mark.Index < index {
+		c.arriving = nil
+	}
+}

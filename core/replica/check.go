@@ -104,19 +104,7 @@ func (m *Machine) Hash() uint64 {
 	for _, o := range m.operations {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
 	}
-	for _, w := range m.relays.waiting {
-		fmt.Fprint(f, w.name(), w.sendAt, w.until)
-	}
-	for _, p := range m.relays.proposed {
-		if p.index > m.applied {
-			fmt.Fprint(f, p)
-		}
-	}
-	fmt.Fprint(f, m.files.summary(), m.notifier.summary())
-	if m.chat.LastErasure() != 0 || m.expirer.lookAt != 0 && m.expirer.lookAt != never {
-		e, w := &m.expirer, &m.sweeper
-		fmt.Fprint(f, m.purging, s.compacted, e.survey, e.read.id, e.entry, e.lookAt, w.piece, w.read.id, w.entry, w.nextAt, w.walked)
-	}
+	fmt.Fprint(f, m.relays.summary(m), m.files.summary(), m.notifier.summary(), m.erasure.summary(m))
 	return f.Sum64()
 }
 

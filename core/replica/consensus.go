@@ -63,9 +63,10 @@ func (m *Machine) roleChanged(now time.Duration, role raft.Role, out *Output) {
 // new start by it.
 func (m *Machine) deposed() {
 	m.courier.deposed()
-	m.operatorEntries, m.relays.proposed = nil, nil
-	m.files.reports.deposed()
-	m.stopNotifying()
+	m.operatorEntries = nil
+	m.relays.deposed()
+	m.files.deposed()
+	m.notifier.deposed()
 	m.heard.items = nil
 	m.door.rates = nil
 }
@@ -95,11 +96,11 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 	case p.Typist != nil:
 		m.pushTypist(p.Typist, out)
 	case p.Files != nil:
-		m.filesReported(p.From, p.Files)
+		m.files.reported(m, p.From, p.Files)
 	case p.Reserve != nil:
-		m.proposeReservation(p.Reserve, out)
+		m.files.proposeReservation(m, p.Reserve, out)
 	case p.Relay != nil:
-		m.proposeRelay(p.Relay, out)
+		m.relays.propose(m, p.Relay, out)
 	case p.Operator != nil:
 		m.proposeOperation(now, *p.Operator, out)
 	case p.Change != nil:

@@ -37,25 +37,25 @@ var duties = [...]duty{
 	{(*Machine).propose, nil},
 	{(*Machine).takeTurns, (*Machine).turnDeadline}, // before files, operations and relays, whose queries it hands to them
 	{
-		func(m *Machine, now time.Duration, out *Output) { m.tendFiles(now, out) },
-		func(m *Machine) time.Duration { return m.filesDeadline() },
+		func(m *Machine, now time.Duration, out *Output) { m.files.tend(m, now, out) },
+		func(m *Machine) time.Duration { return m.files.deadline(m) },
 	},
 	{
-		func(m *Machine, now time.Duration, out *Output) { m.notify(now, out) },
-		func(m *Machine) time.Duration { return m.notifyDeadline() },
+		func(m *Machine, now time.Duration, out *Output) { m.notifier.tend(m, now, out) },
+		func(m *Machine) time.Duration { return m.notifier.deadline(m) },
 	},
 	{
-		func(m *Machine, _ time.Duration, out *Output) { m.expire(out) },
-		func(m *Machine) time.Duration { return m.expireDeadline() },
+		func(m *Machine, _ time.Duration, out *Output) { m.erasure.expire(m, out) },
+		func(m *Machine) time.Duration { return m.erasure.expireDeadline(m) },
 	},
 	{
-		func(m *Machine, _ time.Duration, out *Output) { m.sweep(out) },
-		func(m *Machine) time.Duration { return m.sweepDeadline() },
+		func(m *Machine, _ time.Duration, out *Output) { m.erasure.sweep(m, out) },
+		func(m *Machine) time.Duration { return m.erasure.sweepDeadline(m) },
 	},
 	{(*Machine).forwardOperations, (*Machine).operationDeadline},
 	{
-		func(m *Machine, _ time.Duration, out *Output) { m.forwardRelays(out) },
-		func(m *Machine) time.Duration { return m.relayDeadline() },
+		func(m *Machine, _ time.Duration, out *Output) { m.relays.tend(m, out) },
+		func(m *Machine) time.Duration { return m.relays.deadline() },
 	},
 	{func(m *Machine, _ time.Duration, out *Output) { m.tickChanges(out) }, (*Machine).changeDeadline},
 
@@ -64,8 +64,8 @@ var duties = [...]duty{
 	{(*Machine).dropRotten, nil},
 	{func(m *Machine, _ time.Duration, out *Output) { m.dropUnwanted(out) }, nil},
 	{ // after moveSnapshots and dropUnwanted, which let go of snapshots that would hold it up
-		func(m *Machine, _ time.Duration, out *Output) { m.purge(out) },
-		func(m *Machine) time.Duration { return m.purgeDeadline() },
+		func(m *Machine, _ time.Duration, out *Output) { m.erasure.purge(m, out) },
+		func(m *Machine) time.Duration { return m.erasure.purgeDeadline(m) },
 	},
 	{(*Machine).save, (*Machine).saveDeadline}, // last, because it writes what the others have proposed and compacted
 }

@@ -25,8 +25,7 @@ const (
 	surveyEveryAtMost   = time.Hour
 )
 
-func (m *Machine) expire(out *Output) {
-	e := &m.expirer
+func (e *expirer) expire(m *Machine, out *Output) {
 	if !m.decides() {
 		*e = expirer{}
 		return
@@ -38,24 +37,24 @@ func (m *Machine) expire(out *Output) {
 		if m.now < e.lookAt {
 			return
 		}
-		m.beginSurvey(out)
+		e.beginSurvey(m, out)
 	}
 	if len(e.survey.found) < maxProbes {
 		if ranges := e.survey.next(m.chat); len(ranges) > 0 {
-			m.fetchOwn(&e.read, ranges, out)
+			fetchOwn(m, &e.read, ranges, out)
 			return
 		}
 	}
 	if items := m.chat.FirstExpiries(e.survey.found); len(items) > 0 {
 		e.survey.found = e.survey.found[len(items):]
-		if e.entry = m.proposeStep(chat.ExpireMessages{Items: items}, out); e.entry == 0 {
+		if e.entry = proposeStep(m, chat.ExpireMessages{Items: items}, out); e.entry == 0 {
 			*e = expirer{lookAt: m.now + refusedPause}
 		}
 	}
 }
 
-func (m *Machine) beginSurvey(out *Output) {
-	e, shortest := &m.expirer, time.Duration(m.chat.ShortestRetentionSec())*time.Second
+func (e *expirer) beginSurvey(m *Machine, out *Output) {
+	shortest := time.Duration(m.chat.ShortestRetentionSec()) * time.Second
 	if e.lookAt = never; shortest == 0 {
 		return
 	}
@@ -66,8 +65,8 @@ func (m *Machine) beginSurvey(out *Output) {
 	}
 }
 
-func (m *Machine) expireDeadline() time.Duration {
-	if e := &m.expirer; m.decides() && e.read.id == 0 && m.applied >= e.entry {
+func (e *expirer) expireDeadline(m *Machine) time.Duration {
+	if m.decides() && e.read.id == 0 && m.applied >= e.entry {
 		if !e.survey.over() {
 			return m.now
 		}
@@ -132,7 +131,7 @@ func (p probe) asks() row.Range {
 }
 
 // surveyed gives a survey as it is after the store's answer to its ranges.
-func (m *Machine) surveyed(v survey, answer Rows) survey {
+func surveyed(m *Machine, v survey, answer Rows) survey {
 	v.probes = slices.Clone(v.probes)
 	for i := range v.probes {
 		p, rows := &v.probes[i], answer.Sets[i]

@@ -28,7 +28,7 @@ func (q ListErased) answer(m *Machine, a asking) {
 }
 
 // pushErased tells devices that the entry just applied may have changed their answer to ListErased, or a retention.
-func (m *Machine) pushErased(out *Output) {
+func pushErased(m *Machine, out *Output) {
 	for i := 0; m.outcome.ErasedChanged && i < len(m.feeds.subs); i++ {
 		if s := &m.feeds.subs[i]; s.live {
 			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), Erased: true})
@@ -100,11 +100,11 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	}
 	f := a.fetch
 	f.call, f.reply = new(*a.call), &Reply{Preview: &p}
-	m.surveyFor(f, survey{left: aging}, a.out)
+	surveyFor(m, f, survey{left: aging}, a.out)
 }
 
 // surveyFor goes on with the survey of a preview, and answers at its end.
-func (m *Machine) surveyFor(f fetch, v survey, out *Output) {
+func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.next(m.chat); len(ranges) > 0 {
 		f.step, f.survey = readsAges, &v
 		m.charge(&m.turns.people[f.place], reading, time.Duration(len(ranges))*costOfMessage)

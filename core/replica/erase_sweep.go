@@ -31,8 +31,6 @@ const (
 	// maxSkips bounds what a new leader reads again.
 	maxSkips    = 64
 	longestRest = 250 * time.Millisecond
-	// refusedPause is how long the leader waits after raft has not taken a step.
-	refusedPause = time.Second
 )
 
 // ownFetch is a question to the store that the leader asks for itself.
@@ -42,46 +40,37 @@ type ownFetch struct {
 	ranges []row.Range
 }
 
-func (m *Machine) fetchOwn(f *ownFetch, ranges []row.Range, out *Output) {
+func fetchOwn(m *Machine, f *ownFetch, ranges []row.Range, out *Output) {
 	m.fetches.nextID++
 	*f = ownFetch{m.fetches.nextID, m.store.durable, ranges}
 	out.Fetches = append(out.Fetches, Fetch{ID: f.id, At: f.at, Ranges: ranges})
 }
 
-// proposeStep gives the position of the leader's own entry, or 0 if raft has not taken it.
-func (m *Machine) proposeStep(cmd chat.Command, out *Output) raft.Index {
-	if m.proposeOwn(m.now, cmd, out); m.rout.Proposed.Refused != raft.NotRefused {
-		return 0
-	}
-	return m.rout.Proposed.First
-}
-
 // sweeps says that this replica has rows to sweep, and is doing nothing about that at the moment.
-func (m *Machine) sweeps() bool {
+func (w *sweeper) sweeps(m *Machine) bool {
 	toDelete, walking := m.chat.Sweeps()
-	return (toDelete > 0 || walking) && m.decides() && m.sweeper.read.id == 0 && m.sweeper.entry == 0
+	return (toDelete > 0 || walking) && m.decides() && w.read.id == 0 && w.entry == 0
 }
 
-func (m *Machine) sweep(out *Output) {
-	w := &m.sweeper
+func (w *sweeper) sweep(m *Machine, out *Output) {
 	if !m.decides() {
 		*w = sweeper{}
 	} else if w.entry != 0 && m.store.durable >= w.entry {
 		w.rest(m.now)
 	}
-	if !m.sweeps() || m.now < w.nextAt {
+	if !w.sweeps(m) || m.now < w.nextAt {
 		return
 	}
 	p := m.chat.NextPiece(w.walked, cmp.Or(w.size, firstPiece))
 	if w.piece, w.since = p, m.now; p.Conversation == 0 {
-		m.takeStep(chat.BlankErased{Walk: p.Walk}, out)
+		w.takeStep(m, chat.BlankErased{Walk: p.Walk}, out)
 		return
 	}
 	if w.places = m.chat.Places(p.Conversation, p.From, p.To); w.unplaced() >= p.From {
-		m.fetchOwn(&w.read, []row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
+		fetchOwn(m, &w.read, []row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
 		return
 	}
-	m.readPiece(out)
+	w.readPiece(m, out)
 }
 
 // unplaced is the last message of the piece whose place is not known.
@@ -89,45 +78,44 @@ func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) 
 
 func (w *sweeper) rest(now time.Duration) { w.entry, w.nextAt = 0, now+min(now-w.since, longestRest) }
 
-func (m *Machine) sweepDeadline() time.Duration {
-	if m.sweeps() {
-		return m.sweeper.nextAt
+func (w *sweeper) sweepDeadline(m *Machine) time.Duration {
+	if w.sweeps(m) {
+		return w.nextAt
 	}
 	return never
 }
 
-func (m *Machine) readPiece(out *Output) {
-	w := &m.sweeper
+func (w *sweeper) readPiece(m *Machine, out *Output) {
 	ranges := make([]row.Range, len(w.places))
 	for i, index := range w.places {
 		ranges[i] = chat.MessageAt(index)
 	}
-	m.fetchOwn(&w.read, append(ranges, m.chat.SweepRanges(w.piece)...), out)
+	fetchOwn(m, &w.read, append(ranges, m.chat.SweepRanges(w.piece)...), out)
 }
 
 // pieceFetched goes on with the places of a piece, or with its rows.
-func (m *Machine) pieceFetched(ranges []row.Range, answer Rows, out *Output) {
-	w, p := &m.sweeper, m.sweeper.piece
+func (w *sweeper) pieceFetched(m *Machine, ranges []row.Range, answer Rows, out *Output) {
+	p := w.piece
 	var err error
 	if m.chat.Outdated(p) {
 		w.rest(m.now)
 	} else if step := m.overlay.shortenedAt(ranges, answer); step != 0 {
 		w.entry = step // an earlier step is not stored yet: the piece is read again once it is
 	} else if w.unplaced() < p.From {
-		err = m.stepFor(ranges, answer, out)
+		err = w.stepFor(m, ranges, answer, out)
 	} else if stored, bad := chat.PlacesOf(m.overlay.merge(ranges[0], answer.Index, answer.Sets[0]), p.Conversation, p.From, w.unplaced()); bad != nil {
 		err = bad
 	} else {
 		w.places = slices.Concat(stored, w.places)
-		m.readPiece(out)
+		w.readPiece(m, out)
 	}
 	if err != nil {
 		m.stop("sweep messages %d to %d of conversation %d: %v; verify the store", p.From, p.To, p.Conversation, err)
 	}
 }
 
-func (m *Machine) stepFor(ranges []row.Range, answer Rows, out *Output) (err error) {
-	w, p := &m.sweeper, m.sweeper.piece
+func (w *sweeper) stepFor(m *Machine, ranges []row.Range, answer Rows, out *Output) (err error) {
+	p := w.piece
 	messages, bytes := make([]chat.Message, len(w.places)), 0
 	for i, index := range w.places {
 		rows := answer.Sets[i]
@@ -150,22 +138,21 @@ func (m *Machine) stepFor(ranges []row.Range, answer Rows, out *Output) (err err
 	}
 	w.size = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.size, firstPiece), largestPiece), rangesAtLeast)
 	if p.Walk != 0 {
-		return m.blankingFor(messages, others, out)
+		return w.blankingFor(m, messages, others, out)
 	}
 	step, err := chat.Deletion(p, messages, others)
 	if step.To < p.To { // the rest was read for nothing
 		w.size = max(min(w.size, uint64(len(messages))/2), rangesAtLeast)
 	}
 	if err == nil {
-		m.takeStep(step, out)
+		w.takeStep(m, step, out)
 	}
 	return err
 }
 
 // blankingFor proposes a step of a walk. An activity in it must not be outdated when it is applied: see evidence.go. So the piece is
 // read again if an entry that may change one is under way.
-func (m *Machine) blankingFor(messages []chat.Message, others []row.Row, out *Output) error {
-	w := &m.sweeper
+func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
 	changing := m.door.changing()
 	switch {
@@ -177,43 +164,29 @@ func (m *Machine) blankingFor(messages []chat.Message, others []row.Row, out *Ou
 		w.rest(m.now)
 	default:
 		w.skips = 0
-		m.takeStep(step, out)
+		w.takeStep(m, step, out)
 	}
 	return err
 }
 
-func (m *Machine) takeStep(cmd chat.Command, out *Output) {
-	if m.sweeper.entry = m.proposeStep(cmd, out); m.sweeper.entry == 0 {
-		m.sweeper.nextAt = m.now + refusedPause
+func (w *sweeper) takeStep(m *Machine, cmd chat.Command, out *Output) {
+	if w.entry = proposeStep(m, cmd, out); w.entry == 0 {
+		w.nextAt = m.now + refusedPause
 	}
 }
 
 // ownFetched takes the store's answer if it is for the sweeper or the expirer.
 func (m *Machine) ownFetched(in Fetched, out *Output) bool {
 	switch in.ID {
-	case m.sweeper.read.id:
-		ranges := m.sweeper.read.ranges
-		m.sweeper.read = ownFetch{}
-		m.pieceFetched(ranges, in.Rows, out)
-	case m.expirer.read.id:
-		m.expirer.read, m.expirer.survey = ownFetch{}, m.surveyed(m.expirer.survey, in.Rows)
+	case m.erasure.sweeper.read.id:
+		ranges := m.erasure.sweeper.read.ranges
+		m.erasure.sweeper.read = ownFetch{}
+		m.erasure.pieceFetched(m, ranges, in.Rows, out)
+	case m.erasure.expirer.read.id:
+		m.erasure.expirer.read, m.erasure.expirer.survey = ownFetch{}, surveyed(m, m.erasure.expirer.survey, in.Rows)
 	default:
 		return false
 	}
 	m.dropOverlay()
 	return true
-}
-
-// erasureApplied follows the entry just applied.
-func (m *Machine) erasureApplied(out *Output) {
-	if m.outcome.Swept { // in one batch with all others of half a second, steps would hold up the log for too long
-		m.storeNow()
-	}
-	if m.outcome.RetentionChanged {
-		m.expirer.lookAt = 0
-	}
-	if m.outcome.ErasedChanged {
-		m.notifier.texts.list = nil
-	}
-	m.pushErased(out)
 }

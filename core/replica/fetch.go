@@ -147,7 +147,7 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 		return
 	}
 	if in.ID == m.notifier.texts.fetch {
-		m.textsFetched(in)
+		m.notifier.textsFetched(m, in)
 		return
 	}
 	if m.ownFetched(in, out) {
@@ -164,7 +164,7 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 	invariant(in.Rows.Index >= f.at && len(in.Rows.Sets) == len(f.ranges),
 		"fetch %d asked for %d sets at %d, got %d at %d", f.id, len(f.ranges), f.at, len(in.Rows.Sets), in.Rows.Index)
 	if f.step == readsAges && f.call != nil {
-		m.surveyFor(f, m.surveyed(*f.survey, in.Rows), out)
+		surveyFor(m, f, surveyed(m, *f.survey, in.Rows), out)
 		m.dropOverlay()
 		return
 	}
@@ -289,7 +289,7 @@ func (m *Machine) dropOverlay() {
 	if texts := &m.notifier.texts; texts.fetch != 0 {
 		upTo = min(upTo, texts.at)
 	}
-	for _, own := range [...]*ownFetch{&m.sweeper.read, &m.expirer.read} {
+	for _, own := range [...]*ownFetch{&m.erasure.sweeper.read, &m.erasure.expirer.read} {
 		if own.id != 0 {
 			upTo = min(upTo, own.at)
 		}

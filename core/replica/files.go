@@ -12,12 +12,6 @@ import (
 
 // Files lie beside the store, and their bytes never pass through the log (core/replica/file-safety.md). This file keeps the list of the
 // copies on this disk, and of the jobs that the shell is doing.
-//
-//   - files_calls.go: uploads and downloads wait here.
-//   - files_pull.go: every replica fetches what its rows name and it lacks. That is replication, repair, joining and restore.
-//   - files_reports.go: replicas tell what they hold. The leader commits "stored" by that, and changes of voters wait for it.
-//   - files_remove.go: the only place that deletes.
-//   - files_bucket.go: moving files to a bucket, and comparing it with the rows.
 
 // files is all that a replica remembers of files. None of it is stored: each life begins with FilesFound.
 type files struct {
@@ -52,7 +46,7 @@ type files struct {
 	removal fileRemoval
 	moving  bucketMove
 
-	lookAt time.Duration // when tendFiles has something to do
+	lookAt time.Duration // when tend has something to do
 }
 
 type fileCopy struct {
@@ -134,16 +128,24 @@ func (fs *files) putCopy(c fileCopy) {
 	fs.copies[i] = c
 }
 
-// soon has tendFiles look at that time, at the latest.
+// soon has tend look at that time, at the latest.
 func (fs *files) soon(at time.Duration) { fs.lookAt = min(fs.lookAt, at) }
 
-// hearOfFiles takes what the shell says of files. It needs no rows, so it also serves while the log is mended.
-func (m *Machine) hearOfFiles(in Input) {
-	fs := &m.files
+// started takes the number of this life, which orders its reports after those of earlier ones.
+func (fs *files) started(boot uint64) { fs.reports.boot = boot }
+
+// installed follows a snapshot, which has replaced all rows.
+func (fs *files) installed() { fs.indexed = false }
+
+// spaceMeasured notes that the free space which the shell has just told accounts for all copies.
+func (fs *files) spaceMeasured() { fs.written = 0 }
+
+// hear takes what the shell says of files. It needs no rows, so it also serves while the log is mended.
+func (fs *files) hear(m *Machine, in Input) {
 	switch in := in.(type) {
 	case FilesFound:
 		if fs.scanned {
-			m.foundMore(in.List)
+			fs.foundMore(m, in.List)
 			return
 		}
 		fs.copies, fs.bytes = make([]fileCopy, len(in.List)), 0
@@ -162,7 +164,7 @@ func (m *Machine) hearOfFiles(in Input) {
 		}
 		if c := fs.copyOf(in.Key); c != nil && !c.damaged {
 			c.damaged = true
-			m.copyChanged(in.Key)
+			fs.copyChanged(m, in.Key)
 		}
 	}
 }
@@ -174,57 +176,55 @@ func (fs *files) suspect(key chat.FileKey) {
 	}
 }
 
-func (m *Machine) foundMore(list []FoundFile) {
-	fs := &m.files
+func (fs *files) foundMore(m *Machine, list []FoundFile) {
 	for _, f := range list {
 		if c := fs.copyOf(f.Key); !f.Damaged && (c == nil || c.damaged || c.size != f.Size) {
 			fs.putCopy(fileCopy{f.Key, f.Size, true})
 			fs.suspect(f.Key)
-			m.copyChanged(f.Key)
+			fs.copyChanged(m, f.Key)
 		}
 	}
 }
 
 // rowOf gives the row that names a key, or nil.
-func (m *Machine) rowOf(key chat.FileKey) *chat.FileRow {
+func rowOf(m *Machine, key chat.FileKey) *chat.FileRow {
 	if f := m.chat.File(key.ID); f != nil && f.Sum == key.Sum {
 		return f
 	}
 	return nil
 }
 
-// filesKnown says that the lists of files can be used.
-func (m *Machine) filesKnown() bool {
-	return m.files.indexed && !m.unfit() && m.files.bucket == m.chat.Bucket()
+// known says that the lists of files can be used.
+func (fs *files) known(m *Machine) bool {
+	return fs.indexed && !m.unfit() && fs.bucket == m.chat.Bucket()
 }
 
 // indexFiles compares all copies with all rows.
-func (m *Machine) indexFiles() {
-	fs := &m.files
+func (fs *files) indexFiles(m *Machine) {
 	fs.indexed, fs.bucket = false, m.chat.Bucket()
 	fs.lacking, fs.unsettled, fs.movable, fs.leaving, fs.retries = nil, nil, nil, nil, nil
 	fs.removal, fs.moving = fileRemoval{logged: m.raft.Status().Last.Index}, bucketMove{}
 	for f := range m.chat.FilesAfter(0) {
-		m.indexFile(f.ID)
+		fs.indexFile(m, f.ID)
 	}
 	for _, c := range fs.copies {
-		if m.rowOf(c.key) == nil {
-			m.noteOrphan(c.key, "")
+		if rowOf(m, c.key) == nil {
+			fs.noteOrphan(m, c.key, "")
 		}
 	}
 	fs.indexed, fs.reports.sendAt, fs.lookAt = true, 0, 0
 }
 
 // indexFile puts a file into the lists that it belongs in now.
-func (m *Machine) indexFile(id chat.FileID) {
-	fs, f := &m.files, m.chat.File(id)
-	stored, held, inBucket := f != nil && f.State == chat.FileStored, f != nil && fs.holds(f), f != nil && m.inBucket(f)
+func (fs *files) indexFile(m *Machine, id chat.FileID) {
+	f := m.chat.File(id)
+	stored, held, inBucket := f != nil && f.State == chat.FileStored, f != nil && fs.holds(f), f != nil && inBucket(m, f)
 	if len(fs.lacking) == 0 || held && fs.lacking.has(id) {
 		fs.fetchedAt = m.now
 	}
 	fs.lacking.set(id, stored && !inBucket && !held)
 	fs.unsettled.set(id, !stored && held)
-	fs.movable.set(id, stored && !inBucket && held && m.usesBucket())
+	fs.movable.set(id, stored && !inBucket && held && usesBucket(m))
 	fs.leaving.set(id, stored && f.Bucket != 0 && fs.bucket.URL == "")
 	if f == nil || inBucket {
 		fs.moving.put.set(id, false)
@@ -232,88 +232,83 @@ func (m *Machine) indexFile(id chat.FileID) {
 	if f == nil {
 		fs.forgetFailures(id)
 	} else if inBucket && fs.copyOf(f.Key()) != nil {
-		m.noteCached(f)
+		fs.noteCached(m, f)
 	}
 }
 
-// filesApplied follows the rows that the entry just applied has changed.
-func (m *Machine) filesApplied() {
-	fs := &m.files
+// applied follows the rows that the entry just applied has changed.
+func (fs *files) applied(m *Machine) {
 	if len(m.outcome.Files) == 0 {
 		return
 	}
-	if fs.lookAt = 0; !m.filesKnown() {
+	if fs.lookAt = 0; !fs.known(m) {
 		fs.indexed = false
 		return
 	}
 	for i := range m.outcome.Files {
 		f := &m.outcome.Files[i]
-		if m.indexFile(f.ID); m.chat.File(f.ID) == nil {
-			m.rowRemoved(f)
+		if fs.indexFile(m, f.ID); m.chat.File(f.ID) == nil {
+			fs.rowRemoved(m, f)
 		}
 	}
 }
 
 // copyChanged follows a copy that has come, gone or gone bad.
-func (m *Machine) copyChanged(key chat.FileKey) {
-	fs := &m.files
-	if !m.filesKnown() {
+func (fs *files) copyChanged(m *Machine, key chat.FileKey) {
+	if !fs.known(m) {
 		fs.indexed = false
 		return
 	}
-	f := m.rowOf(key)
+	f := rowOf(m, key)
 	if f == nil {
 		if fs.copyOf(key) != nil {
-			m.noteOrphan(key, "")
+			fs.noteOrphan(m, key, "")
 		}
 		return
 	}
-	m.indexFile(f.ID)
-	if !m.inBucket(f) && (f.State != chat.FileStored || !fs.holds(f) || len(fs.lacking) == 0) { // other news can wait for the next report
+	fs.indexFile(m, f.ID)
+	if !inBucket(m, f) && (f.State != chat.FileStored || !fs.holds(f) || len(fs.lacking) == 0) { // other news can wait for the next report
 		fs.reports.sendAt = 0
 	}
 }
 
-// tendFiles does what is due. It runs when something has happened to files, and once a second.
-func (m *Machine) tendFiles(now time.Duration, out *Output) {
+// tend does what is due. It runs when something has happened to files, and once a second.
+func (fs *files) tend(m *Machine, now time.Duration, out *Output) {
 	if m.unfit() {
-		m.files.indexed = false
+		fs.indexed = false
 	}
-	if now >= m.filesDeadline() {
-		m.lookAtFiles(now, out)
+	if now >= fs.deadline(m) {
+		fs.lookAtFiles(m, now, out)
 	}
 }
 
-func (m *Machine) lookAtFiles(now time.Duration, out *Output) {
-	fs := &m.files
-	if !m.unfit() && !m.filesKnown() {
-		m.indexFiles()
+func (fs *files) lookAtFiles(m *Machine, now time.Duration, out *Output) {
+	if !m.unfit() && !fs.known(m) {
+		fs.indexFiles(m)
 	}
 	fs.lookAt = now + tendEvery
-	m.serveFileWaiters(out)
+	fs.serveWaiters(m, out)
 	if m.unfit() || m.resigning {
 		return
 	}
-	for _, chore := range [...]func(*Output){m.checkCopies, m.pullFiles, m.moveToBucket, m.removeFiles, m.reportFiles, m.leadFiles} {
-		if m.filesKnown() {
-			chore(out)
+	for _, chore := range [...]func(*Machine, *Output){fs.checkCopies, fs.pullFiles, fs.moveToBucket, fs.removeFiles, fs.reportFiles, fs.leadFiles} {
+		if fs.known(m) {
+			chore(m, out)
 		}
 	}
 }
 
-func (m *Machine) filesDeadline() time.Duration {
-	fs := &m.files
+func (fs *files) deadline(m *Machine) time.Duration {
 	switch {
-	case !fs.scanned, len(fs.waiters)+len(fs.copies)+len(fs.removal.orphans)+len(fs.removal.objects) == 0 && m.chat.FileTotals().All.Files == 0 && !m.usesBucket():
+	case !fs.scanned, len(fs.waiters)+len(fs.copies)+len(fs.removal.orphans)+len(fs.removal.objects) == 0 && m.chat.FileTotals().All.Files == 0 && !usesBucket(m):
 		return never
-	case len(fs.waiters) > 0 && (m.unfit() || m.resigning), !m.unfit() && !m.filesKnown():
+	case len(fs.waiters) > 0 && (m.unfit() || m.resigning), !m.unfit() && !fs.known(m):
 		return m.now
 	}
 	return max(fs.lookAt, m.now)
 }
 
-func (m *Machine) startFileJob(j fileJob, out *Output) {
-	fs := &m.files
+func (fs *files) startJob(m *Machine, j fileJob, out *Output) {
 	fs.lastJob++
 	j.ID, j.since, j.applied = fs.lastJob, fs.bucket.Since, m.applied
 	fs.jobs = append(fs.jobs, j)
@@ -334,8 +329,7 @@ func (fs *files) running(kind FileJobKind, urgent bool) (n int) {
 	return n
 }
 
-func (m *Machine) fileDone(in *FileDone, out *Output) {
-	fs := &m.files
+func (fs *files) jobDone(m *Machine, in *FileDone, out *Output) {
 	i := slices.IndexFunc(fs.jobs, func(j fileJob) bool { return j.ID == in.ID })
 	invariant(i >= 0, "file job %d is not out", in.ID)
 	j := fs.jobs[i]
@@ -345,26 +339,25 @@ func (m *Machine) fileDone(in *FileDone, out *Output) {
 	}
 	switch j.Kind {
 	case KeepFile, PullFile:
-		m.copyArrived(&j, in, out)
+		fs.copyArrived(m, &j, in, out)
 	case CheckFile:
-		m.copyChecked(&j, in.Failure)
+		fs.copyChecked(m, &j, in.Failure)
 	case RemoveFile, RemoveFromBucket:
-		m.removed(&j, in.Failure)
+		fs.removed(m, &j, in.Failure)
 	case PutInBucket:
-		m.putDone(&j, in, out)
+		fs.putDone(m, &j, in, out)
 	case ListBucket:
-		m.bucketListed(&j, in, out)
+		fs.bucketListed(m, &j, in, out)
 	}
 }
 
 // checkCopies hashes those that readers have complained of, and slowly all others.
-func (m *Machine) checkCopies(out *Output) {
-	fs := &m.files
+func (fs *files) checkCopies(m *Machine, out *Output) {
 	if len(fs.suspects) == 0 && m.now >= fs.recheckAt {
 		fs.suspects, fs.unreadable = fs.unreadable, nil
 	}
 	for len(fs.suspects) > 0 && fs.running(CheckFile, true) == 0 && !fs.busy(fs.suspects[0]) {
-		m.checkCopy(fs.suspects[0], true, out)
+		fs.checkCopy(m, fs.suspects[0], true, out)
 		fs.suspects = fs.suspects[1:]
 	}
 	if len(fs.copies) == 0 || m.now < fs.scrubAt || fs.running(CheckFile, false) > 0 {
@@ -374,19 +367,18 @@ func (m *Machine) checkCopies(out *Output) {
 	c := fs.copies[(i+int(flag(found)))%len(fs.copies)]
 	fs.scrubbed, fs.scrubAt = c.key, m.now+max(m.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
 	if !fs.busy(c.key) {
-		m.checkCopy(c.key, false, out)
+		fs.checkCopy(m, c.key, false, out)
 	}
 }
 
-func (m *Machine) checkCopy(key chat.FileKey, urgent bool, out *Output) {
-	if f := m.rowOf(key); f != nil && m.files.copyOf(key) != nil {
-		m.startFileJob(fileJob{FileJob: FileJob{Kind: CheckFile, Key: key, Size: f.Size}, urgent: urgent}, out)
+func (fs *files) checkCopy(m *Machine, key chat.FileKey, urgent bool, out *Output) {
+	if f := rowOf(m, key); f != nil && fs.copyOf(key) != nil {
+		fs.startJob(m, fileJob{FileJob: FileJob{Kind: CheckFile, Key: key, Size: f.Size}, urgent: urgent}, out)
 	}
 }
 
 // copyChecked takes what a job has found out about the copy that it read.
-func (m *Machine) copyChecked(j *fileJob, failure FileFailure) {
-	fs := &m.files
+func (fs *files) copyChecked(m *Machine, j *fileJob, failure FileFailure) {
 	c := fs.copyOf(j.Key)
 	if c != nil && failure == FileFailed && !slices.Contains(fs.unreadable, j.Key) { // the error may pass, and the scrubber takes days
 		fs.unreadable, fs.recheckAt = append(fs.unreadable, j.Key), m.now+recheckAfter
@@ -405,7 +397,7 @@ func (m *Machine) copyChecked(j *fileJob, failure FileFailure) {
 	default: // a copy that cannot be read is of as little use as a wrong one
 		c.damaged = true
 	}
-	m.copyChanged(j.Key)
+	fs.copyChanged(m, j.Key)
 }
 
 func compareRetry(r fileRetry, id chat.FileID) int { return cmp.Compare(r.id, id) }
@@ -438,8 +430,7 @@ func (fs *files) forgetFailures(id chat.FileID) {
 }
 
 // due says whether a job for a file can begin now.
-func (m *Machine) due(f *chat.FileRow) bool {
-	fs := &m.files
+func (fs *files) due(m *Machine, f *chat.FileRow) bool {
 	if at := fs.retryOf(f.ID).at; at > m.now {
 		fs.soon(at)
 		return false
@@ -448,29 +439,28 @@ func (m *Machine) due(f *chat.FileRow) bool {
 }
 
 // roomForFiles is how many more bytes of files this disk takes. Files stop well before the chat would.
-func (m *Machine) roomForFiles() int64 {
+func (fs *files) roomForFiles(m *Machine) int64 {
 	if m.room.free == 0 && !m.room.short { // the shell has never told
 		return 1 << 60
 	}
-	return m.room.free - 2*m.cfg.SoftSpace - m.files.written
+	return m.room.free - 2*m.cfg.SoftSpace - fs.written
 }
 
 // hasRoomFor also counts the copies that are on their way.
-func (m *Machine) hasRoomFor(size int64) bool {
-	for _, j := range m.files.jobs {
+func (fs *files) hasRoomFor(m *Machine, size int64) bool {
+	for _, j := range fs.jobs {
 		if j.Kind == PullFile {
 			size += j.Size
 		}
 	}
-	return size <= m.roomForFiles()
+	return size <= fs.roomForFiles(m)
 }
 
-func (m *Machine) fileStatus() FileStatus {
-	fs := &m.files
+func (fs *files) status(m *Machine) FileStatus {
 	s := FileStatus{FileTotals: m.chat.FileTotals(), Scanned: fs.scanned, Bucket: m.chat.Bucket(), BucketError: fs.moving.failure}
-	s.Unconfirmed = m.bucketIsAncestors()
-	s.Held, s.NoRoom = chat.FileCount{Files: int64(len(fs.copies)), Bytes: fs.bytes}, m.roomForFiles() <= 0
-	if !m.filesKnown() {
+	s.Unconfirmed = bucketIsAncestors(m)
+	s.Held, s.NoRoom = chat.FileCount{Files: int64(len(fs.copies)), Bytes: fs.bytes}, fs.roomForFiles(m) <= 0
+	if !fs.known(m) {
 		return s
 	}
 	for _, id := range fs.lacking {
@@ -478,7 +468,7 @@ func (m *Machine) fileStatus() FileStatus {
 		s.Lacking.Files, s.Lacking.Bytes = s.Lacking.Files+1, s.Lacking.Bytes+f.Size
 		s.LackingFor = m.now - fs.fetchedAt
 		s.Damaged += int64(flag(fs.copyOf(f.Key()) != nil))
-		s.NoRoom = s.NoRoom || f.Size > m.roomForFiles()
+		s.NoRoom = s.NoRoom || f.Size > fs.roomForFiles(m)
 	}
 	if m.now < fs.reports.change.until {
 		s.ChangeWaits = fs.reports.change.why

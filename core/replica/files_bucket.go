@@ -31,60 +31,57 @@ const (
 )
 
 // usesBucket says that there is a bucket which this cluster may write to.
-func (m *Machine) usesBucket() bool {
+func usesBucket(m *Machine) bool {
 	b := m.chat.Bucket()
 	return b.URL != "" && b.Epoch == m.cfg.Epoch
 }
 
 // bucketIsAncestors says that the bucket was set by a cluster that this one was restored from.
-func (m *Machine) bucketIsAncestors() bool { return m.chat.Bucket().URL != "" && !m.usesBucket() }
+func bucketIsAncestors(m *Machine) bool { return m.chat.Bucket().URL != "" && !usesBucket(m) }
 
 // inBucket says that a file needs no copy on any disk.
-func (m *Machine) inBucket(f *chat.FileRow) bool {
-	return f.State == chat.FileStored && f.Bucket != 0 && f.Bucket == m.chat.Bucket().Since && m.usesBucket()
+func inBucket(m *Machine, f *chat.FileRow) bool {
+	return f.State == chat.FileStored && f.Bucket != 0 && f.Bucket == m.chat.Bucket().Since && usesBucket(m)
 }
 
-func (m *Machine) moveToBucket(out *Output) {
-	fs := &m.files
-	if !m.usesBucket() {
+func (fs *files) moveToBucket(m *Machine, out *Output) {
+	if !usesBucket(m) {
 		return
 	}
-	m.putSome(fs.unsettled, true, maxUrgentPuts, out)
+	fs.putSome(m, fs.unsettled, true, maxUrgentPuts, out)
 	if !m.decides() {
 		fs.moving.listAt = 0
 		return
 	}
 	if m.now >= fs.moving.listAt && fs.running(ListBucket, false) == 0 {
 		fs.moving.listAt = m.now + listEvery*m.cfg.FileGrace
-		m.startFileJob(fileJob{FileJob: FileJob{Kind: ListBucket, Bucket: fs.bucket.Place()}}, out)
+		fs.startJob(m, fileJob{FileJob: FileJob{Kind: ListBucket, Bucket: fs.bucket.Place()}}, out)
 	}
 	if m.now >= fs.moving.pauseUntil {
-		m.putSome(fs.movable, false, maxOtherPuts, out)
+		fs.putSome(m, fs.movable, false, maxOtherPuts, out)
 	}
 }
 
-func (m *Machine) putSome(ids idSet, urgent bool, most int, out *Output) {
-	fs := &m.files
+func (fs *files) putSome(m *Machine, ids idSet, urgent bool, most int, out *Output) {
 	for i := 0; i < len(ids) && fs.running(PutInBucket, urgent) < most && len(fs.moving.put) < maxReported; i++ {
-		if f := m.chat.File(ids[i]); !fs.moving.put.has(f.ID) && m.due(f) {
-			m.startFileJob(fileJob{FileJob: FileJob{Kind: PutInBucket, Key: f.Key(), Size: f.Size, Bucket: fs.bucket.Place()}, urgent: urgent}, out)
+		if f := m.chat.File(ids[i]); !fs.moving.put.has(f.ID) && fs.due(m, f) {
+			fs.startJob(m, fileJob{FileJob: FileJob{Kind: PutInBucket, Key: f.Key(), Size: f.Size, Bucket: fs.bucket.Place()}, urgent: urgent}, out)
 		}
 	}
 }
 
-func (m *Machine) putDone(j *fileJob, in *FileDone, out *Output) {
-	fs := &m.files
+func (fs *files) putDone(m *Machine, j *fileJob, in *FileDone, out *Output) {
 	switch {
 	case in.Failure == FileMissing || in.Failure == FileWrong:
-		m.copyChecked(j, in.Failure)
-	case !m.filesKnown() || j.since != fs.bucket.Since:
+		fs.copyChecked(m, j, in.Failure)
+	case !fs.known(m) || j.since != fs.bucket.Since:
 	case in.Failure != 0:
 		fs.noteFailure(j.Key.ID, m.now)
 		fs.moving.pauseUntil = m.now + pauseAfterFailure
-		m.failFileWaiters(j, BucketFailed, in.Why, out)
-	case m.rowOf(j.Key) == nil:
-		m.noteOrphan(j.Key, j.Bucket)
-	case !m.inBucket(m.rowOf(j.Key)):
+		fs.failWaiters(m, j, BucketFailed, in.Why, out)
+	case rowOf(m, j.Key) == nil:
+		fs.noteOrphan(m, j.Key, j.Bucket)
+	case !inBucket(m, rowOf(m, j.Key)):
 		fs.forgetFailures(j.Key.ID)
 		if fs.moving.put.set(j.Key.ID, true); !m.leads() {
 			fs.reports.sendAt = 0
@@ -93,12 +90,11 @@ func (m *Machine) putDone(j *fileJob, in *FileDone, out *Output) {
 }
 
 // acknowledgedByBucket lists the files that some replica has put there.
-func (m *Machine) acknowledgedByBucket() idSet {
-	fs := &m.files
+func (fs *files) acknowledgedByBucket(m *Machine) idSet {
 	ids := slices.Clone(fs.moving.put)
 	for _, h := range fs.reports.heard {
 		for _, id := range h.Put {
-			if f := m.chat.File(id); f != nil && !m.inBucket(f) && uint64(h.Applied) >= max(f.Changed, fs.bucket.Since) {
+			if f := m.chat.File(id); f != nil && !inBucket(m, f) && uint64(h.Applied) >= max(f.Changed, fs.bucket.Since) {
 				ids.set(id, true)
 			}
 		}
@@ -107,8 +103,7 @@ func (m *Machine) acknowledgedByBucket() idSet {
 }
 
 // movedOut lists files that need their earlier bucket no longer, because a quorum holds them. It looks at a few in each step.
-func (m *Machine) movedOut() (ids idSet) {
-	fs := &m.files
+func (fs *files) movedOut(m *Machine) (ids idSet) {
 	next, _ := slices.BinarySearch(fs.leaving, fs.moving.leaveFrom)
 	fs.moving.leaveFrom = 0
 	for n, id := range fs.leaving[next:] {
@@ -117,7 +112,7 @@ func (m *Machine) movedOut() (ids idSet) {
 			fs.soon(m.now + pauseAfterFailure)
 			break
 		}
-		if m.heldBy(m.raft.Members(), m.chat.File(id)) {
+		if fs.heldBy(m, m.raft.Members(), m.chat.File(id)) {
 			ids = append(ids, id)
 		}
 	}
@@ -126,30 +121,29 @@ func (m *Machine) movedOut() (ids idSet) {
 
 // bucketListed compares the bucket with the rows. It finds the orphans that an earlier leader has left, the files that the bucket
 // has lost, and those that it has without the rows knowing, such as an ancestor's.
-func (m *Machine) bucketListed(j *fileJob, in *FileDone, out *Output) {
-	fs := &m.files
-	if in.Failure != 0 || !m.decides() || !m.filesKnown() || j.since != fs.bucket.Since {
+func (fs *files) bucketListed(m *Machine, j *fileJob, in *FileDone, out *Output) {
+	if in.Failure != 0 || !m.decides() || !fs.known(m) || j.since != fs.bucket.Since {
 		fs.moving.listAt = min(fs.moving.listAt, m.now+m.cfg.FileGrace/10)
 		return
 	}
 	var there, found, gone idSet
 	for _, object := range slices.SortedFunc(slices.Values(in.Listed), func(a, b FoundFile) int { return a.Key.Compare(b.Key) }) {
-		f := m.rowOf(object.Key)
+		f := rowOf(m, object.Key)
 		if f == nil {
-			m.noteOrphan(object.Key, j.Bucket)
+			fs.noteOrphan(m, object.Key, j.Bucket)
 		}
 		if f == nil || f.Size != object.Size {
 			continue
 		}
-		if there = append(there, f.ID); f.State != chat.FileReserved && !m.inBucket(f) {
+		if there = append(there, f.ID); f.State != chat.FileReserved && !inBucket(m, f) {
 			found = append(found, f.ID)
 		}
 	}
 	for f := range m.chat.FilesAfter(0) {
-		if m.inBucket(f) && f.Changed <= uint64(j.applied) && !there.has(f.ID) {
+		if inBucket(m, f) && f.Changed <= uint64(j.applied) && !there.has(f.ID) {
 			gone = append(gone, f.ID)
 		}
 	}
-	m.proposeFiles(found, m.storeIn(fs.bucket.Since), out)
-	m.proposeFiles(gone, loseFiles, out)
+	fs.proposeFiles(m, found, storeIn(m, fs.bucket.Since), out)
+	fs.proposeFiles(m, gone, loseFiles, out)
 }

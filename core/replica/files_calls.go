@@ -78,19 +78,6 @@ func (SurveyFiles) fromShell()                           {}
 func (SurveyFiles) level() uint8                         { return chat.FirstLevel }
 func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
 
-// forPerson says that a query of the shell needs a device all the same.
-func forPerson(q Query) bool {
-	switch q := q.(type) {
-	case MayUpload:
-		return !q.ByOperator
-	case Upload:
-		return !q.ByOperator
-	case OpenFile:
-		return !q.ByOperator
-	}
-	return false
-}
-
 // fileWaiter is an Upload or an OpenFile that waits.
 type fileWaiter struct {
 	call   *Call
@@ -115,26 +102,26 @@ const (
 )
 
 // takesFiles answers a query about files if they cannot be served now.
-func (m *Machine) takesFiles(a asking) bool {
+func (fs *files) takesFiles(m *Machine, a asking) bool {
 	switch {
 	case m.chat.Level() < chat.Teams:
 		m.refuseBelow(chat.Teams, a.call, a.out)
-	case !m.files.scanned:
+	case !fs.scanned:
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
-		if !m.filesKnown() {
-			m.indexFiles()
+		if !fs.known(m) {
+			fs.indexFiles(m)
 		}
 		return true
 	}
 	return false
 }
 
-func (m *Machine) refuseFileCall(c *Call, code Code, why string, out *Output) {
+func refuseFileCall(m *Machine, c *Call, code Code, why string, out *Output) {
 	m.reply(c, Reply{Class: session.NotApplied, Code: string(code), Why: why, Pos: m.pos(m.applied)}, out)
 }
 
-func (m *Machine) rejectFileCall(c *Call, result chat.Result, out *Output) {
+func rejectFileCall(m *Machine, c *Call, result chat.Result, out *Output) {
 	r := Reply{Pos: m.pos(m.applied)}
 	r.setResult(result)
 	m.reply(c, r, out)
@@ -146,23 +133,23 @@ const (
 )
 
 func (q MayUpload) answer(m *Machine, a asking) {
-	if !m.takesFiles(a) {
+	if !m.files.takesFiles(m, a) {
 		return
 	}
 	switch refusal := m.chat.RefuseUpload(a.uid, q.Key, q.Size); {
 	case refusal.Code != chat.OK:
-		m.rejectFileCall(a.call, refusal, a.out)
-	case !m.hasRoomFor(q.Size + q.Receiving):
-		m.refuseFileCall(a.call, NoSpace, noRoomHere, a.out)
-	case !m.usesBucket() && !m.raft.Members().Quorum(func(id raft.ID) bool { return m.hasRoom(id, q.Size) }):
-		m.refuseFileCall(a.call, NoSpace, noRoomAnywhere, a.out)
+		rejectFileCall(m, a.call, refusal, a.out)
+	case !m.files.hasRoomFor(m, q.Size+q.Receiving):
+		refuseFileCall(m, a.call, NoSpace, noRoomHere, a.out)
+	case !usesBucket(m) && !m.raft.Members().Quorum(func(id raft.ID) bool { return m.files.hasRoom(m, id, q.Size) }):
+		refuseFileCall(m, a.call, NoSpace, noRoomAnywhere, a.out)
 	default:
 		m.answerNow(a, Reply{Result: chat.Result{UID: a.uid}})
 	}
 }
 
 func (q Upload) answer(m *Machine, a asking) {
-	if !m.takesFiles(a) {
+	if !m.files.takesFiles(m, a) {
 		return
 	}
 	wants := chat.ReserveFile{
@@ -170,57 +157,56 @@ func (q Upload) answer(m *Machine, a asking) {
 		Type:   q.Type, Width: q.Width, Height: q.Height,
 		LifeNs: int64(m.cfg.FileWait/reservedPart + time.Duration(q.Size/slowestReplica)*time.Second),
 	}
-	if f := m.chat.Uploaded(wants.Upload); f != nil && m.usesBucket() { // its client is to hear how the bucket is now
+	if f := m.chat.Uploaded(wants.Upload); f != nil && usesBucket(m) { // its client is to hear how the bucket is now
 		m.files.forgetFailures(f.ID)
 	}
-	m.waitForFile(fileWaiter{call: a.call, wants: wants})
+	m.files.waitForFile(m, fileWaiter{call: a.call, wants: wants})
 }
 
 func (q OpenFile) answer(m *Machine, a asking) {
-	if !m.takesFiles(a) {
+	if !m.files.takesFiles(m, a) {
 		return
 	}
 	switch f := m.chat.File(q.ID); {
 	case f == nil || f.State == chat.FileReserved || !q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID):
 		m.rejectQuery(a.call, chat.NoSuchFile, a.out)
 	case m.files.holds(f) || q.Describe:
-		if m.inBucket(f) && m.files.holds(f) {
-			m.noteCached(f)
+		if inBucket(m, f) && m.files.holds(f) {
+			m.files.noteCached(m, f)
 		}
 		m.answerNow(a, Reply{File: new(f.File), Result: chat.Result{UID: a.uid}})
 	default:
-		m.waitForFile(fileWaiter{call: a.call, file: q.ID})
+		m.files.waitForFile(m, fileWaiter{call: a.call, file: q.ID})
 	}
 }
 
 func (q SurveyFiles) answer(m *Machine, a asking) {
-	if !m.takesFiles(a) {
+	if !m.files.takesFiles(m, a) {
 		return
 	}
 	survey, ids := &FileSurvey{}, m.raft.Members().IDs()
 	for f := range m.chat.FilesAfter(q.After) {
 		s := SurveyedFile{File: f.File}
-		s.Holders = slices.DeleteFunc(slices.Clone(ids), func(id raft.ID) bool { return m.holding(id, f) != holdsIt })
-		if f.State == chat.FileReserved || m.inBucket(f) || f.State == chat.FileStored && len(s.Holders) == len(ids) {
+		s.Holders = slices.DeleteFunc(slices.Clone(ids), func(id raft.ID) bool { return m.files.holding(m, id, f) != holdsIt })
+		if f.State == chat.FileReserved || inBucket(m, f) || f.State == chat.FileStored && len(s.Holders) == len(ids) {
 			continue
 		}
 		if survey.More = len(survey.List) == clampPage(q.Limit, 100, 1000); survey.More {
 			break
 		}
-		s.Lackers = slices.DeleteFunc(slices.Clone(ids), func(id raft.ID) bool { return m.holding(id, f) != lacksIt })
+		s.Lackers = slices.DeleteFunc(slices.Clone(ids), func(id raft.ID) bool { return m.files.holding(m, id, f) != lacksIt })
 		survey.List = append(survey.List, s)
 	}
 	m.answerNow(a, Reply{Survey: survey})
 }
 
-func (m *Machine) waitForFile(w fileWaiter) {
+func (fs *files) waitForFile(m *Machine, w fileWaiter) {
 	w.call, w.until = new(*w.call), m.now+fileCallWaits
-	m.files.waiters, m.files.lookAt = append(m.files.waiters, w), 0
+	fs.waiters, fs.lookAt = append(fs.waiters, w), 0
 }
 
-// serveFileWaiters takes each call that waits a step further.
-func (m *Machine) serveFileWaiters(out *Output) {
-	fs := &m.files
+// serveWaiters takes each call that waits a step further.
+func (fs *files) serveWaiters(m *Machine, out *Output) {
 	waiters := fs.waiters
 	fs.waiters = nil
 	var reserve []chat.ReserveFile
@@ -228,8 +214,8 @@ func (m *Machine) serveFileWaiters(out *Output) {
 		upload, isUpload := w.call.Query.(Upload)
 		switch {
 		case m.unfit() || m.resigning:
-			m.refuseFileCall(w.call, Unavailable, "", out)
-		case isUpload && m.uploadEnds(&w, upload.Temp, out), !isUpload && m.downloadEnds(&w, out):
+			refuseFileCall(m, w.call, Unavailable, "", out)
+		case isUpload && fs.uploadEnds(m, &w, upload.Temp, out), !isUpload && fs.downloadEnds(m, &w, out):
 		case m.now >= w.until:
 			m.refuseFor(w.call, Busy, 0, out)
 		default:
@@ -244,7 +230,7 @@ func (m *Machine) serveFileWaiters(out *Output) {
 	}
 	for i := range reserve {
 		if m.leads() {
-			m.proposeReservation(&reserve[i], out)
+			fs.proposeReservation(m, &reserve[i], out)
 		} else if m.role.Leader != 0 {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Reserve: &reserve[i]})
 		}
@@ -252,77 +238,77 @@ func (m *Machine) serveFileWaiters(out *Output) {
 }
 
 // uploadEnds answers an upload if it can, and else sees to it that its bytes become this server's copy.
-func (m *Machine) uploadEnds(w *fileWaiter, temp uint64, out *Output) bool {
-	fs, f := &m.files, m.chat.Uploaded(w.wants.Upload)
+func (fs *files) uploadEnds(m *Machine, w *fileWaiter, temp uint64, out *Output) bool {
+	f := m.chat.Uploaded(w.wants.Upload)
 	if w.file = 0; f == nil {
 		return false
 	}
 	canHold := func(id raft.ID) bool {
-		return id == m.cfg.Raft.ID || m.holding(id, f) == holdsIt || m.hasRoom(id, f.Size)
+		return id == m.cfg.Raft.ID || fs.holding(m, id, f) == holdsIt || fs.hasRoom(m, id, f.Size)
 	}
 	switch w.file = f.ID; {
 	case f.State == chat.FileStored:
 		m.reply(w.call, Reply{Class: session.Applied, Pos: m.pos(m.applied), File: new(f.File)}, out)
 		return true
-	case !m.usesBucket() && !m.raft.Members().Quorum(canHold):
-		m.refuseFileCall(w.call, NoSpace, noRoomAnywhere, out)
+	case !usesBucket(m) && !m.raft.Members().Quorum(canHold):
+		refuseFileCall(m, w.call, NoSpace, noRoomAnywhere, out)
 		return true
 	case !fs.holds(f) && !fs.busy(f.Key()):
-		m.startFileJob(fileJob{FileJob: FileJob{Kind: KeepFile, Key: f.Key(), Size: f.Size, Temp: temp}, urgent: true}, out)
+		fs.startJob(m, fileJob{FileJob: FileJob{Kind: KeepFile, Key: f.Key(), Size: f.Size, Temp: temp}, urgent: true}, out)
 	}
 	return false
 }
 
 // downloadEnds answers a download if it can, and else sees to it that the file is fetched.
-func (m *Machine) downloadEnds(w *fileWaiter, out *Output) bool {
-	fs, f := &m.files, m.chat.File(w.file)
+func (fs *files) downloadEnds(m *Machine, w *fileWaiter, out *Output) bool {
+	f := m.chat.File(w.file)
 	switch {
 	case f == nil || fs.holds(f):
 		m.await(w.call) // the right to read it must still hold
 		fs.soon(m.now)
 	case fs.busy(f.Key()):
 		return false
-	case len(m.sources(f, true)) == 0:
-		m.failDownload(w.call, f, "no other server has it", out)
-	case f.Size > m.roomForFiles():
-		m.refuseFileCall(w.call, NoSpace, noRoomHere, out)
+	case len(fs.sources(m, f, true)) == 0:
+		fs.failDownload(m, w.call, f, "no other server has it", out)
+	case f.Size > fs.roomForFiles(m):
+		refuseFileCall(m, w.call, NoSpace, noRoomHere, out)
 	default:
-		m.pull(f, true, true, out)
+		fs.pull(m, f, true, true, out)
 		return false
 	}
 	return true
 }
 
-func (m *Machine) failDownload(c *Call, f *chat.FileRow, why string, out *Output) {
+func (fs *files) failDownload(m *Machine, c *Call, f *chat.FileRow, why string, out *Output) {
 	switch {
 	case f != nil && f.State == chat.FileLost:
 		m.rejectQuery(c, chat.LostFile, out)
-	case f != nil && m.inBucket(f):
-		m.refuseFileCall(c, BucketFailed, cmp.Or(m.files.moving.failure, "the bucket has no good copy of the file"), out)
+	case f != nil && inBucket(m, f):
+		refuseFileCall(m, c, BucketFailed, cmp.Or(fs.moving.failure, "the bucket has no good copy of the file"), out)
 	default:
-		m.refuseFileCall(c, Unavailable, "the file cannot be fetched now: "+why, out)
+		refuseFileCall(m, c, Unavailable, "the file cannot be fetched now: "+why, out)
 	}
 }
 
-// failFileWaiters answers the calls that have waited for a job.
-func (m *Machine) failFileWaiters(j *fileJob, code Code, why string, out *Output) {
-	m.files.waiters = slices.DeleteFunc(m.files.waiters, func(w fileWaiter) bool {
+// failWaiters answers the calls that have waited for a job.
+func (fs *files) failWaiters(m *Machine, j *fileJob, code Code, why string, out *Output) {
+	fs.waiters = slices.DeleteFunc(fs.waiters, func(w fileWaiter) bool {
 		_, isUpload := w.call.Query.(Upload)
 		if w.file != j.Key.ID || isUpload == (j.Kind == PullFile) {
 			return false
 		}
 		if !isUpload && code == Unavailable {
-			m.failDownload(w.call, m.chat.File(w.file), why, out)
+			fs.failDownload(m, w.call, m.chat.File(w.file), why, out)
 		} else {
-			m.refuseFileCall(w.call, code, why, out)
+			refuseFileCall(m, w.call, code, why, out)
 		}
 		return true
 	})
 }
 
 // proposeReservation is the leader's part. What it cannot take now is sent again.
-func (m *Machine) proposeReservation(c *chat.ReserveFile, out *Output) {
-	rs := &m.files.reports
+func (fs *files) proposeReservation(m *Machine, c *chat.ReserveFile, out *Output) {
+	rs := &fs.reports
 	rs.reserving = slices.DeleteFunc(rs.reserving, func(p proposedUpload) bool { return p.index <= m.applied })
 	underWay := slices.ContainsFunc(rs.reserving, func(p proposedUpload) bool { return p.Upload == c.Upload })
 	if !m.decides() || m.room.short || underWay || len(rs.reserving) >= maxReserving || m.chat.Uploaded(c.Upload) != nil {
@@ -334,11 +320,11 @@ func (m *Machine) proposeReservation(c *chat.ReserveFile, out *Output) {
 }
 
 // reservationApplied answers the uploads that the entry just applied has refused.
-func (m *Machine) reservationApplied(c *chat.ReserveFile, out *Output) {
-	m.files.waiters = slices.DeleteFunc(m.files.waiters, func(w fileWaiter) bool {
+func (fs *files) reservationApplied(m *Machine, c *chat.ReserveFile, out *Output) {
+	fs.waiters = slices.DeleteFunc(fs.waiters, func(w fileWaiter) bool {
 		refused := m.outcome.Result.Code != chat.OK && w.wants.Upload == c.Upload
 		if refused {
-			m.rejectFileCall(w.call, m.outcome.Result, out)
+			rejectFileCall(m, w.call, m.outcome.Result, out)
 		}
 		return refused
 	})

@@ -25,26 +25,24 @@ type source struct {
 	bucket string
 }
 
-func (m *Machine) pullFiles(out *Output) {
-	fs := &m.files
-	for i := 0; i < len(fs.reports.heard) && !m.usesBucket(); i++ {
+func (fs *files) pullFiles(m *Machine, out *Output) {
+	for i := 0; i < len(fs.reports.heard) && !usesBucket(m); i++ {
 		for _, id := range fs.reports.heard[i].Holds {
-			if f := m.chat.File(id); f != nil && f.State != chat.FileStored && !fs.holds(f) && m.due(f) {
-				m.pull(f, f.State == chat.FileReserved, false, out)
+			if f := m.chat.File(id); f != nil && f.State != chat.FileStored && !fs.holds(f) && fs.due(m, f) {
+				fs.pull(m, f, f.State == chat.FileReserved, false, out)
 			}
 		}
 	}
 	if m.now < fs.moving.pauseUntil {
 		fs.soon(fs.moving.pauseUntil)
 	} else {
-		m.pullLacking(out)
+		fs.pullLacking(m, out)
 	}
 }
 
 // pullLacking goes round the stored files that are lacking, a few in each step. So those that cannot be had cost little, and keep no
 // others waiting.
-func (m *Machine) pullLacking(out *Output) {
-	fs := &m.files
+func (fs *files) pullLacking(m *Machine, out *Output) {
 	next, _ := slices.BinarySearch(fs.lacking, fs.pullFrom)
 	for n, id := range fs.lacking[next:] {
 		if fs.pullFrom = id; fs.running(PullFile, false) >= maxOtherPulls {
@@ -54,8 +52,8 @@ func (m *Machine) pullLacking(out *Output) {
 			fs.soon(m.now + pauseAfterFailure)
 			return
 		}
-		if f := m.chat.File(id); m.due(f) {
-			m.pull(f, false, false, out)
+		if f := m.chat.File(id); fs.due(m, f) {
+			fs.pull(m, f, false, false, out)
 		}
 	}
 	if fs.pullFrom = 0; next > 0 {
@@ -64,37 +62,37 @@ func (m *Machine) pullLacking(out *Output) {
 }
 
 // pull begins to fetch a file from the next of its sources, if there is one, and room.
-func (m *Machine) pull(f *chat.FileRow, urgent, asked bool, out *Output) {
-	fs, most := &m.files, maxOtherPulls
+func (fs *files) pull(m *Machine, f *chat.FileRow, urgent, asked bool, out *Output) {
+	most := maxOtherPulls
 	if urgent {
 		most = maxUrgentPulls
 	}
-	if fs.running(PullFile, urgent) >= most || !m.hasRoomFor(f.Size) {
+	if fs.running(PullFile, urgent) >= most || !fs.hasRoomFor(m, f.Size) {
 		return
 	}
-	if list := m.sources(f, asked); len(list) > 0 {
+	if list := fs.sources(m, f, asked); len(list) > 0 {
 		from := list[fs.retryOf(f.ID).failures%len(list)]
 		job := FileJob{Kind: PullFile, Key: f.Key(), Size: f.Size, From: from.peer, Bucket: from.bucket}
-		m.startFileJob(fileJob{FileJob: job, urgent: urgent, sources: len(list)}, out)
+		fs.startJob(m, fileJob{FileJob: job, urgent: urgent, sources: len(list)}, out)
 	}
 }
 
 // sources lists where a file may be, the best place first. For somebody who has asked, silent peers are worth a try too.
-func (m *Machine) sources(f *chat.FileRow, asked bool) []source {
+func (fs *files) sources(m *Machine, f *chat.FileRow, asked bool) []source {
 	var sure, others []source
 	ids := m.raft.Members().IDs()
 	first := int(uint64(f.ID) % uint64(len(ids))) // so that the peers share the work
 	for _, id := range slices.Concat(ids[first:], ids[:first]) {
-		switch holding := m.holding(id, f); {
+		switch holding := fs.holding(m, id, f); {
 		case id == m.cfg.Raft.ID:
 		case holding == holdsIt:
 			sure = append(sure, source{peer: id})
-		case holding == mayHoldIt && f.State == chat.FileStored && (asked || m.reportOf(id) != nil):
+		case holding == mayHoldIt && f.State == chat.FileStored && (asked || fs.reportOf(m, id) != nil):
 			others = append(others, source{peer: id})
 		}
 	}
 	// An ancestor's bucket may have more than the disks take, so nothing moves out of it by itself.
-	moves := m.files.bucket.URL == "" || m.usesBucket() && m.leads() && len(m.files.movable) < maxToMove
+	moves := fs.bucket.URL == "" || usesBucket(m) && m.leads() && len(fs.movable) < maxToMove
 	if place := m.chat.BucketSince(f.Bucket).Place(); place != "" && (asked || f.State == chat.FileStored && moves) {
 		sure = append(sure, source{bucket: place})
 	}
@@ -102,15 +100,14 @@ func (m *Machine) sources(f *chat.FileRow, asked bool) []source {
 }
 
 // copyArrived ends a KeepFile or a PullFile.
-func (m *Machine) copyArrived(j *fileJob, in *FileDone, out *Output) {
-	fs := &m.files
+func (fs *files) copyArrived(m *Machine, j *fileJob, in *FileDone, out *Output) {
 	if in.Failure == 0 {
 		fs.putCopy(fileCopy{j.Key, j.Size, false})
 		fs.forgetFailures(j.Key.ID)
 		if j.Kind == PullFile { // an upload was on the disk before
 			fs.written += j.Size
 		}
-		m.copyChanged(j.Key)
+		fs.copyChanged(m, j.Key)
 		return
 	}
 	failures := fs.noteFailure(j.Key.ID, m.now)
@@ -119,8 +116,8 @@ func (m *Machine) copyArrived(j *fileJob, in *FileDone, out *Output) {
 	}
 	switch {
 	case in.Failure == FileNoSpace:
-		m.failFileWaiters(j, NoSpace, in.Why, out)
+		fs.failWaiters(m, j, NoSpace, in.Why, out)
 	case j.Kind == KeepFile || failures%j.sources == 0: // each source has had its turn
-		m.failFileWaiters(j, Unavailable, in.Why, out)
+		fs.failWaiters(m, j, Unavailable, in.Why, out)
 	}
 }

@@ -46,80 +46,77 @@ const (
 )
 
 // rowsAreProven says that there is no doubt about the rows here.
-func (m *Machine) rowsAreProven() bool {
+func rowsAreProven(m *Machine) bool {
 	return !m.unfit() && !m.comparing.copy && !m.comparing.split && !m.aside.kept
 }
 
-func (m *Machine) noteOrphan(key chat.FileKey, bucket string) {
-	list := &m.files.removal.orphans
+func (fs *files) noteOrphan(m *Machine, key chat.FileKey, bucket string) {
+	list := &fs.removal.orphans
 	if bucket != "" {
-		list = &m.files.removal.objects
+		list = &fs.removal.objects
 	}
 	*list = append(*list, orphan{key, bucket, uint64(key.ID) <= uint64(m.applied), m.now + m.cfg.FileGrace})
 }
 
 // rowRemoved notes what a file leaves behind. Every replica notes the bucket's object, because any of them may lead when it is due.
-func (m *Machine) rowRemoved(f *chat.FileRow) {
-	fs := &m.files
+func (fs *files) rowRemoved(m *Machine, f *chat.FileRow) {
 	fs.removal.uncache(f.Key())
 	if fs.copyOf(f.Key()) != nil {
-		m.noteOrphan(f.Key(), "")
+		fs.noteOrphan(m, f.Key(), "")
 	}
-	if m.usesBucket() { // even an upload that was never reported may be there
-		m.noteOrphan(f.Key(), fs.bucket.Place())
+	if usesBucket(m) { // even an upload that was never reported may be there
+		fs.noteOrphan(m, f.Key(), fs.bucket.Place())
 	}
 	if b := m.chat.BucketSince(f.Bucket); b.URL != "" && b.Epoch == m.cfg.Epoch && b.URL != fs.bucket.URL {
-		m.noteOrphan(f.Key(), b.Place())
+		fs.noteOrphan(m, f.Key(), b.Place())
 	}
 }
 
-func (m *Machine) removeFiles(out *Output) {
-	if m.rowsAreProven() {
-		m.removeOrphans(&m.files.removal.orphans, RemoveFile, maxRemovals, out)
-		m.removeOrphans(&m.files.removal.objects, RemoveFromBucket, maxBucketRemovals, out)
-		m.trimCache(out)
+func (fs *files) removeFiles(m *Machine, out *Output) {
+	if rowsAreProven(m) {
+		fs.removeOrphans(m, &fs.removal.orphans, RemoveFile, maxRemovals, out)
+		fs.removeOrphans(m, &fs.removal.objects, RemoveFromBucket, maxBucketRemovals, out)
+		fs.trimCache(m, out)
 	}
 }
 
 // removeOrphans starts jobs for those of a list that are due, until most of that kind run.
-func (m *Machine) removeOrphans(list *[]orphan, kind FileJobKind, most int, out *Output) {
-	fs := &m.files
+func (fs *files) removeOrphans(m *Machine, list *[]orphan, kind FileJobKind, most int, out *Output) {
 	for len(*list) > 0 && (*list)[0].at <= m.now && fs.running(kind, false) < most {
 		o := (*list)[0]
 		switch *list = (*list)[1:]; {
-		case m.rowOf(o.key) != nil, o.bucket == "" && fs.copyOf(o.key) == nil, o.bucket != "" && !m.leads():
+		case rowOf(m, o.key) != nil, o.bucket == "" && fs.copyOf(o.key) == nil, o.bucket != "" && !m.leads():
 		case !o.passed, o.bucket == "" && fs.busy(o.key):
-			m.noteOrphan(o.key, o.bucket)
+			fs.noteOrphan(m, o.key, o.bucket)
 		case o.bucket != "":
-			m.startFileJob(fileJob{FileJob: FileJob{Kind: RemoveFromBucket, Key: o.key, Bucket: o.bucket}}, out)
+			fs.startJob(m, fileJob{FileJob: FileJob{Kind: RemoveFromBucket, Key: o.key, Bucket: o.bucket}}, out)
 		default:
-			m.removeCopy(o.key, out)
+			fs.removeCopy(m, o.key, out)
 		}
 	}
 }
 
 // removeCopy forgets a copy before it is gone, so nobody counts on it meanwhile.
-func (m *Machine) removeCopy(key chat.FileKey, out *Output) {
-	fs := &m.files
-	m.startFileJob(fileJob{FileJob: FileJob{Kind: RemoveFile, Key: key, Size: fs.copyOf(key).size}}, out)
+func (fs *files) removeCopy(m *Machine, key chat.FileKey, out *Output) {
+	fs.startJob(m, fileJob{FileJob: FileJob{Kind: RemoveFile, Key: key, Size: fs.copyOf(key).size}}, out)
 	fs.dropCopy(key)
 }
 
-func (m *Machine) removed(j *fileJob, failure FileFailure) {
-	switch fs := &m.files; {
+func (fs *files) removed(m *Machine, j *fileJob, failure FileFailure) {
+	switch {
 	case failure == 0 || failure == FileMissing:
 	case j.Kind == RemoveFromBucket:
 		fs.moving.listAt = min(fs.moving.listAt, m.now+m.cfg.FileGrace)
 	default: // it is tried again. A check can show that the copy is still good
 		fs.putCopy(fileCopy{j.Key, j.Size, true})
-		m.copyChanged(j.Key)
+		fs.copyChanged(m, j.Key)
 	}
 }
 
 // noteCached makes the copy of a file that is in the bucket the last one to go.
-func (m *Machine) noteCached(f *chat.FileRow) {
-	r := &m.files.removal
-	if m.files.indexed { // else the list is being made, and has no file twice
+func (fs *files) noteCached(m *Machine, f *chat.FileRow) {
+	r := &fs.removal
+	if fs.indexed { // else the list is being made, and has no file twice
 		r.uncache(f.Key())
 	}
 	r.cache, r.cacheBytes = append(r.cache, cachedCopy{f.Key(), f.Size, m.now}), r.cacheBytes+f.Size
@@ -133,20 +130,34 @@ func (r *fileRemoval) uncache(key chat.FileKey) {
 }
 
 // trimCache keeps the cache within Config.FileCache, and within half of the room for files.
-func (m *Machine) trimCache(out *Output) {
-	fs, r := &m.files, &m.files.removal
+func (fs *files) trimCache(m *Machine, out *Output) {
+	r := &fs.removal
 	if m.applied < r.logged && m.applied < m.raft.Status().Last.Index {
 		return
 	}
-	most := min(m.cfg.FileCache, (r.cacheBytes+m.roomForFiles())/2)
+	most := min(m.cfg.FileCache, (r.cacheBytes+fs.roomForFiles(m))/2)
 	for len(r.cache) > 0 && r.cacheBytes > most && fs.running(RemoveFile, false) < maxRemovals {
 		c := r.cache[0]
 		if m.now < c.used+keepCached || fs.busy(c.key) {
 			return
 		}
 		r.cache, r.cacheBytes = r.cache[1:], r.cacheBytes-c.size
-		if f := m.rowOf(c.key); f != nil && m.inBucket(f) && fs.copyOf(c.key) != nil {
-			m.removeCopy(c.key, out)
+		if f := rowOf(m, c.key); f != nil && inBucket(m, f) && fs.copyOf(c.key) != nil {
+			fs.removeCopy(m, c.key, out)
 		}
+	}
+}
+
+// hasOrphans says that copies on this disk wait to be deleted.
+func (fs *files) hasOrphans() bool { return len(fs.removal.orphans) > 0 }
+
+// addOrphansTo completes the status of erasure, which is not done while the bytes of an erased file remain.
+func (fs *files) addOrphansTo(m *Machine, s *ErasureStatus) {
+	if s.Files = len(fs.removal.orphans); m.leads() {
+		s.Files = max(s.Files, len(fs.removal.objects))
+	}
+	if o := fs.removal.orphans; len(o) > 0 && o[0].at < m.now && !rowsAreProven(m) {
+		s.Purged, s.Waiting = 0, max(s.Waiting, m.now-o[0].at+m.cfg.FileGrace)
+		s.Why = "it deletes no files until a majority of the servers has confirmed its rows"
 	}
 }

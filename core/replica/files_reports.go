@@ -72,8 +72,7 @@ const (
 	maxReported = 512 // ids in each list of a report
 )
 
-func (m *Machine) reportFiles(out *Output) {
-	fs := &m.files
+func (fs *files) reportFiles(m *Machine, out *Output) {
 	if m.chat.Level() < chat.Teams {
 		return
 	}
@@ -87,7 +86,7 @@ func (m *Machine) reportFiles(out *Output) {
 		Boot: fs.reports.boot, Seq: fs.reports.seq, Applied: m.applied, Through: chat.FileID(m.applied),
 		Lacks: slices.Clone(fs.lacking[:min(len(fs.lacking), maxReported)]),
 		Holds: slices.Clone(fs.unsettled[max(len(fs.unsettled)-maxReported, 0):]), // uploads are the newest
-		Put:   slices.Clone(fs.moving.put), Lacking: int64(len(fs.lacking)), Room: m.roomForFiles(),
+		Put:   slices.Clone(fs.moving.put), Lacking: int64(len(fs.lacking)), Room: fs.roomForFiles(m),
 	}
 	if len(fs.lacking) > maxReported {
 		r.Through = fs.lacking[maxReported] - 1
@@ -99,8 +98,8 @@ func (m *Machine) reportFiles(out *Output) {
 	}
 }
 
-func (m *Machine) filesReported(from raft.ID, r *FileReport) {
-	rs := &m.files.reports
+func (fs *files) reported(m *Machine, from raft.ID, r *FileReport) {
+	rs := &fs.reports
 	rs.heard = slices.DeleteFunc(rs.heard, func(h heardReport) bool { return m.raft.Members().Removed(h.from) })
 	i, known := slices.BinarySearchFunc(rs.heard, from, func(h heardReport, id raft.ID) int { return compareUint(uint64(h.from), uint64(id)) })
 	if !known {
@@ -108,12 +107,12 @@ func (m *Machine) filesReported(from raft.ID, r *FileReport) {
 	} else if old := rs.heard[i]; r.Boot < old.Boot || r.Boot == old.Boot && r.Seq <= old.Seq {
 		return
 	}
-	rs.heard[i], m.files.lookAt = heardReport{r, from, m.now + reportLife}, 0
+	rs.heard[i], fs.lookAt = heardReport{r, from, m.now + reportLife}, 0
 }
 
 // reportOf is what a peer has told lately, or nil.
-func (m *Machine) reportOf(id raft.ID) *FileReport {
-	for _, h := range m.files.reports.heard {
+func (fs *files) reportOf(m *Machine, id raft.ID) *FileReport {
+	for _, h := range fs.reports.heard {
 		if h.from == id && m.now < h.until {
 			return h.FileReport
 		}
@@ -130,16 +129,16 @@ const (
 	lacksIt
 )
 
-func (m *Machine) holding(id raft.ID, f *chat.FileRow) holding {
+func (fs *files) holding(m *Machine, id raft.ID, f *chat.FileRow) holding {
 	held := false
-	switch r := m.reportOf(id); {
+	switch r := fs.reportOf(m, id); {
 	case id == m.cfg.Raft.ID:
-		held = m.files.holds(f)
+		held = fs.holds(f)
 	case r == nil:
 		return mayHoldIt
 	case idSet(r.Holds).has(f.ID) && (f.Bucket == 0 || uint64(r.Applied) >= f.Changed): // else the copy has since been only a cached one
 		held = true
-	case uint64(r.Applied) < max(f.Changed, m.files.bucket.Since), m.inBucket(f): // its lists are not about this file
+	case uint64(r.Applied) < max(f.Changed, fs.bucket.Since), inBucket(m, f): // its lists are not about this file
 		return mayHoldIt
 	case f.State != chat.FileStored, idSet(r.Lacks).has(f.ID):
 	case f.ID > r.Through, r.Applied > m.applied: // by later rows the file may need no copy any more
@@ -154,43 +153,47 @@ func (m *Machine) holding(id raft.ID, f *chat.FileRow) holding {
 }
 
 // heldBy says that a quorum of a configuration holds a file.
-func (m *Machine) heldBy(c *raft.Members, f *chat.FileRow) bool {
-	return c.Quorum(func(id raft.ID) bool { return m.holding(id, f) == holdsIt })
+func (fs *files) heldBy(m *Machine, c *raft.Members, f *chat.FileRow) bool {
+	return c.Quorum(func(id raft.ID) bool { return fs.holding(m, id, f) == holdsIt })
 }
 
 // hasRoom says that a member has room for so many bytes of files, or has not said otherwise.
-func (m *Machine) hasRoom(id raft.ID, size int64) bool {
+func (fs *files) hasRoom(m *Machine, id raft.ID, size int64) bool {
 	if id == m.cfg.Raft.ID {
-		return size <= m.roomForFiles()
+		return size <= fs.roomForFiles(m)
 	}
-	r := m.reportOf(id)
+	r := fs.reportOf(m, id)
 	return r == nil || size <= r.Room
 }
 
 // ---- The leader.
 
-func (rs *fileReports) deposed() { rs.proposed, rs.reserving, rs.change = nil, nil, waitingChange{} }
+// deposed forgets what only a leader knows.
+func (fs *files) deposed() {
+	rs := &fs.reports
+	rs.proposed, rs.reserving, rs.change = nil, nil, waitingChange{}
+}
 
 // leadFiles commits what the reports show.
-func (m *Machine) leadFiles(out *Output) {
-	rs := &m.files.reports
+func (fs *files) leadFiles(m *Machine, out *Output) {
+	rs := &fs.reports
 	if !m.decides() {
 		return
 	}
-	if m.usesBucket() {
-		m.proposeFiles(m.acknowledgedByBucket(), m.storeIn(m.files.bucket.Since), out)
+	if usesBucket(m) {
+		fs.proposeFiles(m, fs.acknowledgedByBucket(m), storeIn(m, fs.bucket.Since), out)
 	} else {
-		m.proposeFiles(m.heldByQuorum(), m.storeIn(0), out)
-		m.proposeFiles(m.movedOut(), m.storeIn(0), out)
+		fs.proposeFiles(m, fs.heldByQuorum(m), storeIn(m, 0), out)
+		fs.proposeFiles(m, fs.movedOut(m), storeIn(m, 0), out)
 	}
-	m.proposeFiles(m.heldByNobody(), loseFiles, out)
+	fs.proposeFiles(m, fs.heldByNobody(m), loseFiles, out)
 	if m.now >= rs.expireAt && m.chat.FilesExpire(m.clusterNow(m.now)) {
 		rs.expireAt = m.now + expireEvery
 		m.proposeOwn(m.now, chat.ExpireFiles{}, out)
 	}
 }
 
-func (m *Machine) storeIn(bucket uint64) func(chat.FileIDs) chat.Command {
+func storeIn(m *Machine, bucket uint64) func(chat.FileIDs) chat.Command {
 	return func(ids chat.FileIDs) chat.Command {
 		return chat.StoreFiles{Files: ids, Bucket: bucket, LifeNs: int64(m.cfg.FileWait)}
 	}
@@ -199,8 +202,8 @@ func (m *Machine) storeIn(bucket uint64) func(chat.FileIDs) chat.Command {
 func loseFiles(ids chat.FileIDs) chat.Command { return chat.LoseFiles{Files: ids} }
 
 // proposeFiles proposes a command for those of the files that no entry is under way for.
-func (m *Machine) proposeFiles(ids idSet, command func(chat.FileIDs) chat.Command, out *Output) {
-	rs := &m.files.reports
+func (fs *files) proposeFiles(m *Machine, ids idSet, command func(chat.FileIDs) chat.Command, out *Output) {
+	rs := &fs.reports
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedFile) bool { return p.index <= m.applied })
 	for _, p := range rs.proposed {
 		ids.set(p.id, false)
@@ -208,7 +211,7 @@ func (m *Machine) proposeFiles(ids idSet, command func(chat.FileIDs) chat.Comman
 	for some := range slices.Chunk(ids, chat.MaxItems) {
 		cmd := command(chat.FileIDsOf(some...))
 		if m.proposeOwn(m.now, cmd, out); m.rout.Proposed.Refused != raft.NotRefused {
-			m.files.soon(m.now + pauseAfterFailure)
+			fs.soon(m.now + pauseAfterFailure)
 			return
 		}
 		store, stores := cmd.(chat.StoreFiles)
@@ -219,16 +222,16 @@ func (m *Machine) proposeFiles(ids idSet, command func(chat.FileIDs) chat.Comman
 }
 
 // heldByQuorum lists the files that have become safe.
-func (m *Machine) heldByQuorum() (ids idSet) {
+func (fs *files) heldByQuorum(m *Machine) (ids idSet) {
 	consider := func(list []chat.FileID) {
 		for _, id := range list {
-			if f := m.chat.File(id); f != nil && f.State != chat.FileStored && m.heldBy(m.raft.Members(), f) && !m.wouldDelayChange(f) {
+			if f := m.chat.File(id); f != nil && f.State != chat.FileStored && fs.heldBy(m, m.raft.Members(), f) && !fs.wouldDelayChange(m, f) {
 				ids.set(id, true)
 			}
 		}
 	}
-	consider(m.files.unsettled)
-	for _, h := range m.files.reports.heard {
+	consider(fs.unsettled)
+	for _, h := range fs.reports.heard {
 		consider(h.Holds)
 	}
 	return ids
@@ -236,23 +239,22 @@ func (m *Machine) heldByQuorum() (ids idSet) {
 
 // wouldDelayChange says that the voters of a change that waits can fetch a new file, and have not yet. If it were stored without them,
 // steady uploads could keep the change waiting for ever. A change that makes no progress delays nothing.
-func (m *Machine) wouldDelayChange(f *chat.FileRow) bool {
-	change := &m.files.reports.change
+func (fs *files) wouldDelayChange(m *Machine, f *chat.FileRow) bool {
+	change := &fs.reports.change
 	if m.now >= change.until || m.now >= change.since+changeStalls {
 		return false
 	}
 	next := &raft.Members{Voters: change.voters}
-	return !m.heldBy(next, f) && next.Quorum(func(id raft.ID) bool {
-		return m.holding(id, f) == holdsIt || (id == m.cfg.Raft.ID || m.reportOf(id) != nil) && m.hasRoom(id, f.Size)
+	return !fs.heldBy(m, next, f) && next.Quorum(func(id raft.ID) bool {
+		return fs.holding(m, id, f) == holdsIt || (id == m.cfg.Raft.ID || fs.reportOf(m, id) != nil) && fs.hasRoom(m, id, f.Size)
 	})
 }
 
 // heldByNobody lists stored files of which every member has said that it has no good copy.
-func (m *Machine) heldByNobody() (ids idSet) {
-	fs := &m.files
+func (fs *files) heldByNobody(m *Machine) (ids idSet) {
 	for _, id := range fs.lacking[:min(len(fs.lacking), maxReported)] {
 		f := m.chat.File(id)
-		mayHold := func(id raft.ID) bool { return m.holding(id, f) != lacksIt }
+		mayHold := func(id raft.ID) bool { return fs.holding(m, id, f) != lacksIt }
 		checking := fs.busy(f.Key()) || slices.Contains(fs.suspects, f.Key())
 		if f.Bucket == 0 && !checking && !slices.ContainsFunc(m.raft.Members().IDs(), mayHold) {
 			ids = append(ids, id)
@@ -267,25 +269,25 @@ const (
 	changeStalls   = 5 * time.Second // for one file
 )
 
-// filesDelay says why these cannot be the voters yet, or nothing.
-func (m *Machine) filesDelay(voters []raft.ID) string {
-	rs := &m.files.reports
+// delaysChange says why these cannot be the voters yet, or nothing.
+func (fs *files) delaysChange(m *Machine, voters []raft.ID) string {
+	rs := &fs.reports
 	if m.chat.FileTotals().All.Files == 0 || slices.Equal(voters, m.raft.Members().Voters) {
 		return ""
 	}
-	if !m.files.scanned {
+	if !fs.scanned {
 		return "the leader has not read its folder of files yet"
 	}
-	if !m.filesKnown() {
-		m.indexFiles()
+	if !fs.known(m) {
+		fs.indexFiles(m)
 	}
 	next, change := &raft.Members{Voters: voters}, &rs.change
 	var f *chat.FileRow
 	if change.missing != 0 { // servers fetch in the order of ids, so this is mostly quicker than a look at all files
-		f = m.firstUnsafe(next, change.missing-1)
+		f = fs.firstUnsafe(m, next, change.missing-1)
 	}
 	if f == nil {
-		f = m.firstUnsafe(next, 0)
+		f = fs.firstUnsafe(m, next, 0)
 	}
 	if f == nil {
 		*change = waitingChange{}
@@ -296,42 +298,42 @@ func (m *Machine) filesDelay(voters []raft.ID) string {
 	}
 	change.voters, change.until = voters, m.now+changeWaitsFor
 	change.why = fmt.Sprintf("a majority of %s must have all files first, and file %d is still missing (%s). parleyd files shows who has what",
-		names(voters), f.ID, m.whoLacks(voters, f))
-	if f.Bucket != 0 && m.bucketIsAncestors() {
+		names(voters), f.ID, fs.whoLacks(m, voters, f))
+	if f.Bucket != 0 && bucketIsAncestors(m) {
 		change.why += ". The file is in the bucket of the cluster that this one was made from: run parleyd confirm-restore, or parleyd files bucket off"
 	}
 	return change.why
 }
 
 // firstUnsafe finds a file behind an id that is stored, or about to be, and that no majority of these voters holds.
-func (m *Machine) firstUnsafe(next *raft.Members, after chat.FileID) *chat.FileRow {
+func (fs *files) firstUnsafe(m *Machine, next *raft.Members, after chat.FileID) *chat.FileRow {
 	var storing idSet
-	for _, p := range m.files.reports.proposed {
+	for _, p := range fs.reports.proposed {
 		if p.onDisks && p.index > m.applied {
 			storing.set(p.id, true)
 		}
 	}
 	for f := range m.chat.FilesAfter(after) {
-		if (f.State == chat.FileStored && !m.inBucket(f) || storing.has(f.ID)) && !m.heldBy(next, f) {
+		if (f.State == chat.FileStored && !inBucket(m, f) || storing.has(f.ID)) && !fs.heldBy(m, next, f) {
 			return f
 		}
 	}
 	return nil
 }
 
-func (m *Machine) whoLacks(voters []raft.ID, f *chat.FileRow) string {
+func (fs *files) whoLacks(m *Machine, voters []raft.ID, f *chat.FileRow) string {
 	var list []string
 	for _, id := range voters {
-		lacking := int64(len(m.files.lacking))
-		r := m.reportOf(id)
+		lacking := int64(len(fs.lacking))
+		r := fs.reportOf(m, id)
 		if r != nil {
 			lacking = r.Lacking
 		}
 		switch {
-		case m.holding(id, f) == holdsIt:
+		case fs.holding(m, id, f) == holdsIt:
 		case r == nil && id != m.cfg.Raft.ID:
 			list = append(list, fmt.Sprintf("%v has not said what it has", id))
-		case !m.hasRoom(id, f.Size):
+		case !fs.hasRoom(m, id, f.Size):
 			list = append(list, fmt.Sprintf("%v has no room", id))
 		default:
 			list = append(list, fmt.Sprintf("%v lacks %d", id, max(lacking, 1)))

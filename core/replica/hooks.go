@@ -51,10 +51,10 @@ const maxPostedTo = 1 << 10
 func (q Post) answer(m *Machine, a asking) {
 	known, stored := m.chat.Posted(q.Hash, q.Key)
 	if !a.call.Stale && (known.Code != chat.OK || stored != 0 || q.CheckOnly) {
-		m.reply(a.call, m.postReply(known, stored, true), a.out)
+		m.reply(a.call, postReply(m, known, stored, true), a.out)
 		return
 	}
-	if !m.takesRelay(a) {
+	if !m.relays.takesRelay(m, a) {
 		return
 	}
 	set := m.chat.Settings()
@@ -64,29 +64,29 @@ func (q Post) answer(m *Machine, a asking) {
 			return
 		}
 	}
-	m.relay(a.call, Relay{Post: &chat.Post{
+	m.relays.add(m, a.call, Relay{Post: &chat.Post{
 		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody), Date: a.call.Date, Since: uint64(m.applied),
 	}})
 }
 
 // postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post: another with its key
 // may have another text.
-func (m *Machine) postApplied(c *chat.Post, out *Output) {
+func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	result := m.outcome.Result
 	_, stored := m.chat.Posted(c.Hash, c.Key)
-	m.answerRelays(out, func(w *relayWaiter) (r Reply, decided bool) {
+	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key || result.Code != chat.OK && *w.Post != *c:
 			return r, false
 		case result.Code == chat.Retry:
 			return Reply{Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, true
 		}
-		return m.postReply(result, stored, m.outcome.Message == nil), true
+		return postReply(m, result, stored, m.outcome.Message == nil), true
 	})
 }
 
 // postReply has the position of the message, if the post is stored.
-func (m *Machine) postReply(result chat.Result, stored uint64, repeated bool) Reply {
+func postReply(m *Machine, result chat.Result, stored uint64, repeated bool) Reply {
 	r := Reply{Pos: m.pos(cmp.Or(raft.Index(stored), m.applied)), Replayed: repeated && stored != 0}
 	r.setResult(result)
 	return r

@@ -22,14 +22,14 @@ func (ImportMessages) level() uint8                         { return chat.FirstL
 func (ImportMessages) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (q ImportMessages) answer(m *Machine, a asking) {
-	if !m.takesRelay(a) {
+	if !m.relays.takesRelay(m, a) {
 		return
 	}
 	size := 0
 	for i := range q.List {
 		size += q.List[i].Size()
 	}
-	switch list := m.notImported(q.List); {
+	switch list := notImported(m, q.List); {
 	case len(q.List) > MaxImportMessages || size > chat.MaxCommand:
 		m.rejectQuery(a.call, chat.TooLarge, a.out)
 	case len(list) == 0:
@@ -38,12 +38,12 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied), AfterMs: time.Second.Milliseconds(),
 			Why: "the import waits until the messages of an erased account are swept"}, a.out)
 	default:
-		m.relay(a.call, Relay{Messages: list})
+		m.relays.add(m, a.call, Relay{Messages: list})
 	}
 }
 
 // notImported gives a list from its first message on that is not applied.
-func (m *Machine) notImported(list []chat.ImportMessage) []chat.ImportMessage {
+func notImported(m *Machine, list []chat.ImportMessage) []chat.ImportMessage {
 	for len(list) > 0 && m.chat.HasImported(list[0].Conversation, list[0].Seq) {
 		list = list[1:]
 	}
@@ -51,13 +51,13 @@ func (m *Machine) notImported(list []chat.ImportMessage) []chat.ImportMessage {
 }
 
 // importApplied answers those whose last message was just applied, or whose next one was refused.
-func (m *Machine) importApplied(out *Output) {
+func (rs *relays) importApplied(m *Machine, out *Output) {
 	result := m.outcome.Result
-	m.answerRelays(out, func(w *relayWaiter) (r Reply, decided bool) {
+	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		if w.Post != nil {
 			return r, false
 		}
-		if w.Messages = m.notImported(w.Messages); len(w.Messages) == 0 {
+		if w.Messages = notImported(m, w.Messages); len(w.Messages) == 0 {
 			return Reply{Class: session.Applied, Pos: m.pos(m.applied)}, true
 		}
 		r.Pos = m.pos(m.applied)

@@ -56,14 +56,12 @@ type Machine struct {
 	operations      []operation
 	operatorEntries []raft.Index // where this leader has put commands of operators; some may be applied by now
 	changes         changes
-	relays          relays
 
+	// Other files use these parts only through the entry points that doc.go lists.
 	files    files
 	notifier notifier
-
-	expirer expirer
-	sweeper sweeper
-	purging purging
+	erasure  erasure
+	relays   relays
 
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again
@@ -73,7 +71,7 @@ type Machine struct {
 // New makes a replica of what its store holds.
 func New(cfg Config, rec Recovered, now time.Duration) (*Machine, error) {
 	m := &Machine{cfg: cfg.withDefaults(), contact: now - cfg.CutOff}
-	m.files.reports.boot = rec.Boot
+	m.files.started(rec.Boot)
 	if rec.Verdict == EntryDamaged {
 		if err := m.mend(&rec, now); err != nil || m.mending != nil {
 			return m, err
@@ -161,10 +159,10 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.learn(in)
 	}
 	if in, ok := in.(SpareKey); ok {
-		m.notifier.spare = in.Key
+		m.notifier.keepSpare(in.Key)
 	}
 	if m.mending != nil {
-		m.hearOfFiles(in)
+		m.files.hear(m, in)
 		m.stepMending(now, in, out)
 		out.Fatal = m.fatal
 		return
@@ -215,15 +213,15 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Scrubbed:
 		m.scrubbed(now, in, out)
 	case FilesFound, FileDamaged:
-		m.hearOfFiles(in)
+		m.files.hear(m, in)
 	case FileDone:
-		m.fileDone(&in, out)
+		m.files.jobDone(m, &in, out)
 	case NotificationDone:
-		m.notificationDone(in, out)
+		m.notifier.done(m, in, out)
 	case ClockRead:
-		m.clockRead(in)
+		m.notifier.clockRead(m, in)
 	case Purged:
-		m.purged(in)
+		m.erasure.purged(m, in)
 	}
 	m.settle(now, out)
 }

@@ -293,7 +293,7 @@ func (m *Machine) proposeMembers(to *raft.Members, leavers []raft.ID, out *Outpu
 	if len(older) > 0 {
 		return ChangeAnswer{Class: session.NotApplied, Code: OlderServer, Why: m.whoOf(older)}
 	}
-	if why := m.filesDelay(to.Voters); why != "" {
+	if why := m.files.delaysChange(m, to.Voters); why != "" {
 		return notYet(why)
 	}
 	to.Level = max(chat.Members, m.chat.Level())

@@ -14,8 +14,6 @@ import (
 //   - It moves a subscription's position with chat.Notified only after the service has accepted. The next leader goes on from there, so
 //     a notification may be repeated, but is not lost.
 //   - It decides from the state at the moment of sending, and only while a recent read index shows that it still leads.
-//
-// notify_content.go says what is sent, notify_services.go counts what came of it, and notify_calls.go answers clients.
 
 // notifier is all that a replica remembers of notifications. None of it is stored.
 type notifier struct {
@@ -87,19 +85,18 @@ const (
 )
 
 // notifies says that this replica is the one to send.
-func (m *Machine) notifies() bool {
-	return m.decides() && !m.chat.WebPush().Off && !m.pushUnconfirmed()
+func notifies(m *Machine) bool {
+	return m.decides() && !m.chat.WebPush().Off && !pushUnconfirmed(m)
 }
 
 // pushUnconfirmed says that the cluster was restored, and that the key is still its ancestor's.
-func (m *Machine) pushUnconfirmed() bool {
+func pushUnconfirmed(m *Machine) bool {
 	w := m.chat.WebPush()
 	return w.Key != (chat.PushKey{}) && w.Epoch != m.cfg.Epoch
 }
 
-func (m *Machine) notifyDeadline() time.Duration {
-	n := &m.notifier
-	if m.chat.AlertCount()+len(n.targets) == 0 || !m.notifies() {
+func (n *notifier) deadline(m *Machine) time.Duration {
+	if m.chat.AlertCount()+len(n.targets) == 0 || !notifies(m) {
 		return never
 	}
 	return max(n.lookAt, m.now)
@@ -107,10 +104,9 @@ func (m *Machine) notifyDeadline() time.Duration {
 
 func (n *notifier) soon(at time.Duration) { n.lookAt = min(n.lookAt, at) }
 
-// notify makes a round through all subscriptions, if one is due.
-func (m *Machine) notify(now time.Duration, out *Output) {
-	n := &m.notifier
-	if now < m.notifyDeadline() {
+// tend makes a round through all subscriptions, if one is due.
+func (n *notifier) tend(m *Machine, now time.Duration, out *Output) {
+	if now < n.deadline(m) {
 		return
 	}
 	n.lookAt = now + lookEvery
@@ -123,19 +119,19 @@ func (m *Machine) notify(now time.Duration, out *Output) {
 		if len(m.chat.Alerts(uid)) == 0 {
 			continue
 		}
-		silent := m.isSilent(uid)
+		silent := n.isSilent(m, uid)
 		for _, sub := range m.chat.Subscriptions(uid) {
-			m.serveSubscription(uid, &sub, silent, out)
+			n.serveSubscription(m, uid, &sub, silent, out)
 		}
 	}
-	m.readClock(out)
-	m.fetchTexts(out)
-	m.commitNotified(out)
+	n.readClock(out)
+	n.fetchTexts(m, out)
+	n.commitNotified(m, out)
 }
 
 // serveSubscription sends the next notification to a device, if there is one and nothing is in the way.
-func (m *Machine) serveSubscription(uid chat.UID, sub *chat.Subscription, silent bool, out *Output) {
-	n, alerts := &m.notifier, m.chat.Alerts(uid)
+func (n *notifier) serveSubscription(m *Machine, uid chat.UID, sub *chat.Subscription, silent bool, out *Output) {
+	alerts := m.chat.Alerts(uid)
 	if alerts[len(alerts)-1].Message <= sub.Through {
 		return
 	}
@@ -145,13 +141,13 @@ func (m *Machine) serveSubscription(uid chat.UID, sub *chat.Subscription, silent
 	}
 	service := n.service(sub.Service.Name)
 	blocked := silent || m.now < t.sendAt || service.out >= maxRequests || service.begun == maxInRound
-	due := m.dueAlerts(t, sub.Device, alerts, blocked)
+	due := dueAlerts(m, t, sub.Device, alerts, blocked)
 	if len(due) == 0 || blocked {
 		return
 	}
-	content, complete := m.contentOf(uid, due)
-	if m.stillLeads() && complete {
-		t.request = m.startNotification(uid, sub, content, t.short, nil, out)
+	content, complete := n.contentOf(m, uid, due)
+	if n.stillLeads(m) && complete {
+		t.request = n.startNotification(m, uid, sub, content, t.short, nil, out)
 		n.next = uid + 1
 		if service.begun++; service.begun == maxInRound {
 			n.soon(m.now + lookAgain)
@@ -176,7 +172,7 @@ func (n *notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 
 // dueAlerts lists what is to be sent to a device now, the oldest first. It moves t.through up to the first alert that needs sending.
 // With onlyFirst it stops there: a round must not go through all that waits for a dead service.
-func (m *Machine) dueAlerts(t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
+func dueAlerts(m *Machine, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now, delay := m.clusterNow(m.now), m.chat.WebPush().DelayNs()
 	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int { return cmp.Compare(a.Message, message) })
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
@@ -196,8 +192,7 @@ func (t *target) hasHanded(alert *chat.Alert) bool {
 
 // stillLeads says that a majority has lately taken this replica for the leader. A leader that is cut off has an old state: it might
 // send to a device that has ended. It asks again before the last answer is too old.
-func (m *Machine) stillLeads() bool {
-	n := &m.notifier
+func (n *notifier) stillLeads(m *Machine) bool {
 	if !n.confirming && m.now+m.cfg.HoldCalls >= n.leadsUntil {
 		n.confirming = true
 		m.askRead(m.now, pendingRead{forNotifier: true})
@@ -206,15 +201,16 @@ func (m *Machine) stillLeads() bool {
 }
 
 // leadConfirmed takes the read index that stillLeads has asked for. It counts for twice Config.HoldCalls from the asking.
-func (m *Machine) leadConfirmed(p *pendingRead) {
-	n := &m.notifier
+func (n *notifier) leadConfirmed(m *Machine, p *pendingRead) {
 	if n.confirming {
 		n.confirming, n.leadsUntil, n.lookAt = false, p.until+m.cfg.HoldCalls, 0
 	}
 }
 
-func (m *Machine) startNotification(uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []key, out *Output) uint64 {
-	n := &m.notifier
+// leadUnconfirmed notes that no read index has come. The next round asks again.
+func (n *notifier) leadUnconfirmed() { n.confirming = false }
+
+func (n *notifier) startNotification(m *Machine, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []key, out *Output) uint64 {
 	n.lastID++
 	n.service(sub.Service.Name).out++
 	n.requests = append(n.requests, request{n.lastID, sub.Service.Name, uid, sub.ID, content.Conversation, content.Index, short, testers})
@@ -227,8 +223,7 @@ func (m *Machine) startNotification(uid chat.UID, sub *chat.Subscription, conten
 	return n.lastID
 }
 
-func (m *Machine) notificationDone(in NotificationDone, out *Output) {
-	n := &m.notifier
+func (n *notifier) done(m *Machine, in NotificationDone, out *Output) {
 	i, found := slices.BinarySearchFunc(n.requests, in.ID, func(r request, id uint64) int { return cmp.Compare(r.id, id) })
 	invariant(found, "notification %d is not out", in.ID)
 	r := n.requests[i]
@@ -238,7 +233,7 @@ func (m *Machine) notificationDone(in NotificationDone, out *Output) {
 	}
 	n.service(r.service).count(r.account, &in, m.now)
 	for _, tester := range r.testers {
-		m.testDone(tester, &in, out)
+		testDone(m, tester, &in, out)
 	}
 	if i, found := slices.BinarySearchFunc(n.targets, r.subscription, compareTarget); found && n.targets[i].request == r.id {
 		n.targets[i].take(&r, &in, m.now)
@@ -268,8 +263,7 @@ func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
 }
 
 // commitNotified proposes the positions that have moved, and forgets the targets that have nothing left to remember.
-func (m *Machine) commitNotified(out *Output) {
-	n := &m.notifier
+func (n *notifier) commitNotified(m *Machine, out *Output) {
 	if m.now < n.commitAt {
 		return
 	}
@@ -289,11 +283,23 @@ func (m *Machine) commitNotified(out *Output) {
 	}
 }
 
-// stopNotifying forgets what only a leader knows. Its requests stay out until the shell answers them.
-func (m *Machine) stopNotifying() {
-	m.notifier.leading = leading{}
-	for i := range m.notifier.services {
-		m.notifier.services[i].failure = ""
+// applied follows the entry just applied.
+func (n *notifier) applied(m *Machine, out *Output) {
+	pushNotifyChanged(m, out)
+	n.texts.forget(m.outcome.Edited)
+	if m.outcome.ErasedChanged {
+		n.texts.list = nil
+	}
+}
+
+// installed forgets all texts, because the snapshot may have edited or erased them.
+func (n *notifier) installed() { n.texts = messageTexts{} }
+
+// deposed forgets what only a leader knows. Its requests stay out until the shell answers them.
+func (n *notifier) deposed() {
+	n.leading = leading{}
+	for i := range n.services {
+		n.services[i].failure = ""
 	}
 }
 

@@ -31,12 +31,12 @@ func (ShowNotify) answer(m *Machine, a asking) {
 	sub, _ := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
 	m.answerNow(a, Reply{Notify: &NotifyState{
 		Settings: m.chat.NotifySettings(a.uid), Levels: m.chat.NotifyLevels(a.uid),
-		ServerKey: w.Key.Public, Endpoint: sub.Endpoint, Off: w.Off, Unconfirmed: m.pushUnconfirmed(), DelayMs: w.DelayNs() / 1e6,
+		ServerKey: w.Key.Public, Endpoint: sub.Endpoint, Off: w.Off, Unconfirmed: pushUnconfirmed(m), DelayMs: w.DelayNs() / 1e6,
 	}})
 }
 
 // pushNotifyChanged tells the accounts whose NotifyState the entry just applied has changed.
-func (m *Machine) pushNotifyChanged(out *Output) {
+func pushNotifyChanged(m *Machine, out *Output) {
 	if !m.feeds.anyLive {
 		return
 	}
@@ -50,10 +50,12 @@ func (m *Machine) pushNotifyChanged(out *Output) {
 	}
 }
 
+// keepSpare takes a key that the shell has drawn, for offerPushKey.
+func (n *notifier) keepSpare(key chat.PushKey) { n.spare = key }
+
 // offerPushKey puts the spare key into the log before the first commands that ask for a key.
-func (m *Machine) offerPushKey(batch []waiting, out *Output) {
-	n := &m.notifier
-	if !m.notifies() || m.chat.WebPush().Key != (chat.PushKey{}) || n.spare == (chat.PushKey{}) {
+func (n *notifier) offerPushKey(m *Machine, batch []waiting, out *Output) {
+	if !notifies(m) || m.chat.WebPush().Key != (chat.PushKey{}) || n.spare == (chat.PushKey{}) {
 		return
 	}
 	for i := range batch {
@@ -102,7 +104,7 @@ func (TryNotify) answer(m *Machine, a asking) {
 		refuse(Code(session.Misuse), "a test cannot be a stale read")
 	case m.chat.WebPush().Off:
 		refuse(Code(chat.PushOff), "the setting push is off")
-	case m.pushUnconfirmed():
+	case pushUnconfirmed(m):
 		refuse(Code(chat.PushOff), "the cluster was restored from a backup, and sends nothing until its operator confirms that")
 	case !subscribed:
 		refuse(NotSubscribed, "this device has no subscription")
@@ -115,11 +117,11 @@ func (TryNotify) answer(m *Machine, a asking) {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
-		m.startNotification(a.uid, &sub, Content{Kind: OfTest}, true, []key{caller}, a.out)
+		m.notifier.startNotification(m, a.uid, &sub, Content{Kind: OfTest}, true, []key{caller}, a.out)
 	}
 }
 
-func (m *Machine) testDone(caller key, in *NotificationDone, out *Output) {
+func testDone(m *Machine, caller key, in *NotificationDone, out *Output) {
 	reply := Reply{Conn: caller.conn, ID: caller.id, Class: session.Rejected, Code: string(PushFailed), Pos: m.pos(m.applied), Why: in.Why}
 	switch in.Outcome {
 	case Accepted:

@@ -23,7 +23,7 @@ const (
 )
 
 // contentOf says what to send for the alerts that are due. It is not complete while the text has to be fetched.
-func (m *Machine) contentOf(uid chat.UID, due []*chat.Alert) (c Content, complete bool) {
+func (n *notifier) contentOf(m *Machine, uid chat.UID, due []*chat.Alert) (c Content, complete bool) {
 	var conversations []chat.ConversationID
 	for _, alert := range due {
 		if !slices.Contains(conversations, alert.Conversation) {
@@ -46,7 +46,7 @@ func (m *Machine) contentOf(uid chat.UID, due []*chat.Alert) (c Content, complet
 	if m.chat.NotifySettings(uid).HideText {
 		return c, true
 	}
-	text, ok := m.notifier.texts.get(alert)
+	text, ok := n.texts.get(alert)
 	c.Date, c.Text = text.date, text.body
 	return c, ok
 }
@@ -89,8 +89,8 @@ func rangesOf(alert *chat.Alert) []row.Range {
 }
 
 // fetchTexts asks the store for the texts that this round has missed.
-func (m *Machine) fetchTexts(out *Output) {
-	t := &m.notifier.texts
+func (n *notifier) fetchTexts(m *Machine, out *Output) {
+	t := &n.texts
 	if m.chat.AlertCount() == 0 {
 		t.list = nil
 	}
@@ -107,10 +107,10 @@ func (m *Machine) fetchTexts(out *Output) {
 	out.Fetches = append(out.Fetches, Fetch{ID: t.fetch, At: t.at, Ranges: ranges})
 }
 
-func (m *Machine) textsFetched(in Fetched) {
-	t := &m.notifier.texts
+func (n *notifier) textsFetched(m *Machine, in Fetched) {
+	t := &n.texts
 	asked, sets := t.asked, in.Rows.Sets
-	t.asked, t.fetch, m.notifier.lookAt = nil, 0, 0
+	t.asked, t.fetch, n.lookAt = nil, 0, 0
 	for _, alert := range asked {
 		var rows []row.Row
 		for _, r := range rangesOf(&alert) {
@@ -119,7 +119,7 @@ func (m *Machine) textsFetched(in Fetched) {
 		if alert.Seq <= m.chat.ErasedThrough(alert.Conversation) {
 			continue
 		}
-		msg, err := m.revisedMessage(rows)
+		msg, err := revisedMessage(m, rows)
 		if err != nil {
 			m.stop("read message %d of conversation %d: %v; verify the store", alert.Seq, alert.Conversation, err)
 			return
@@ -132,7 +132,7 @@ func (m *Machine) textsFetched(in Fetched) {
 }
 
 // revisedMessage reads the rows of rangesOf.
-func (m *Machine) revisedMessage(rows []row.Row) (chat.Message, error) {
+func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
 	if len(rows) == 0 {
 		return chat.Message{}, errRowMissing
 	}
@@ -155,8 +155,8 @@ type wallClock struct {
 const clockGoodFor = 10 * time.Second
 
 // isSilent says whether an account's alerts have to wait: for the end of a pause or of quiet hours, or for the clock.
-func (m *Machine) isSilent(uid chat.UID) bool {
-	settings, c := m.chat.NotifySettings(uid), &m.notifier.clock
+func (n *notifier) isSilent(m *Machine, uid chat.UID) bool {
+	settings, c := m.chat.NotifySettings(uid), &n.clock
 	if settings.PausedUntil == 0 && !settings.HasQuietHours() {
 		return false
 	}
@@ -175,16 +175,16 @@ func (m *Machine) isSilent(uid chat.UID) bool {
 }
 
 // readClock asks the shell for what this round has missed.
-func (m *Machine) readClock(out *Output) {
-	c := &m.notifier.clock
+func (n *notifier) readClock(out *Output) {
+	c := &n.clock
 	if c.outdated && c.asked == nil {
 		c.asked, out.Clock = c.zones, &ClockQuery{Zones: c.zones}
 	}
 	c.zones, c.outdated = nil, false
 }
 
-func (m *Machine) clockRead(in ClockRead) {
-	if c := &m.notifier.clock; c.asked != nil {
-		*c, m.notifier.lookAt = wallClock{read: in, readAt: m.now, covered: c.asked}, 0
+func (n *notifier) clockRead(m *Machine, in ClockRead) {
+	if c := &n.clock; c.asked != nil {
+		*c, n.lookAt = wallClock{read: in, readAt: m.now, covered: c.asked}, 0
 	}
 }

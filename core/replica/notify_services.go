@@ -54,8 +54,8 @@ func (s *service) isFailing(now time.Duration) bool {
 	return s.failure != "" && now-s.lastFailed < failureEnds
 }
 
-func (m *Machine) webPushStatus() WebPushStatus {
-	status := WebPushStatus{Off: m.chat.WebPush().Off, Unconfirmed: m.pushUnconfirmed(), Waiting: m.chat.AlertCount()}
+func (n *notifier) status(m *Machine) WebPushStatus {
+	status := WebPushStatus{Off: m.chat.WebPush().Off, Unconfirmed: pushUnconfirmed(m), Waiting: m.chat.AlertCount()}
 	line := func(name string) *ServiceStatus {
 		for i := range status.Services {
 			if status.Services[i].Name == name {
@@ -69,7 +69,7 @@ func (m *Machine) webPushStatus() WebPushStatus {
 		status.Services = slices.Insert(status.Services, i, ServiceStatus{Name: name})
 		return &status.Services[i]
 	}
-	for _, s := range m.notifier.services {
+	for _, s := range n.services {
 		l := line(s.name)
 		if l.Accepted, l.Gone, l.Failed = s.accepted, s.gone, s.failed; s.isFailing(m.now) {
 			l.FailingFor, l.Failure = s.lastFailed-s.first, s.failure
@@ -80,7 +80,7 @@ func (m *Machine) webPushStatus() WebPushStatus {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
 			onlyAnother := func(s service) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
-			if l.FailingFor > 0 && slices.ContainsFunc(m.notifier.services, onlyAnother) { // one person's bad endpoint is no outage
+			if l.FailingFor > 0 && slices.ContainsFunc(n.services, onlyAnother) { // one person's bad endpoint is no outage
 				l.FailingFor = 0
 			}
 		}

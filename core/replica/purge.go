@@ -43,8 +43,8 @@ func (Purged) isInput() {}
 // purgeAgain is how often a round that is held up looks again.
 const purgeAgain = time.Second
 
-func (m *Machine) purge(out *Output) {
-	p, last := &m.purging, raft.Index(m.chat.LastErasure())
+func (p *purging) purge(m *Machine, out *Output) {
+	last := raft.Index(m.chat.LastErasure())
 	if toDelete, walking := m.chat.Sweeps(); toDelete == 0 && !walking || p.sweptAt == 0 {
 		p.sweptAt = m.now
 	}
@@ -64,12 +64,10 @@ func (m *Machine) purge(out *Output) {
 	if p.out || m.now < p.dueAt {
 		return
 	}
-	if p.why = m.holdsUpPurge(); p.why != "" {
+	if p.why = p.holdsUpPurge(m); p.why != "" {
 		p.dueAt = m.now + min(purgeAgain, m.cfg.PurgeAfter)
 	} else if m.store.compacted >= p.through {
-		if a := m.courier.arriving; a != nil && a.snap.Mark.Index < p.through {
-			m.courier.arriving = nil
-		}
+		m.courier.dropArrivingBefore(p.through)
 		p.out, out.Purge = true, &Purge{Through: p.through}
 	} else if to := min(p.through, m.store.durable, m.log.compact+cutAtOnce); to > m.log.compact && m.log.save != m.store.seq {
 		m.cutLog(to, out)
@@ -78,8 +76,8 @@ func (m *Machine) purge(out *Output) {
 
 // holdsUpPurge says why the round must wait. A snapshot is never cut off from the log behind it: with erasures all the time, a large one
 // would never be of use.
-func (m *Machine) holdsUpPurge() string {
-	p, c := &m.purging, &m.courier
+func (p *purging) holdsUpPurge(m *Machine) string {
+	c := &m.courier
 	switch {
 	case m.carried(m.now) < p.through, slices.ContainsFunc(c.spools, func(s spool) bool { return s.snap.Mark.Index < p.through }):
 		p.waitTo = m.now + m.cfg.PurgeAfter/2
@@ -92,8 +90,8 @@ func (m *Machine) holdsUpPurge() string {
 	return ""
 }
 
-func (m *Machine) purged(in Purged) {
-	switch p := &m.purging; {
+func (p *purging) purged(m *Machine, in Purged) {
+	switch {
 	case !p.out:
 	case in.Through != p.through: // a snapshot was installed meanwhile
 		p.out = false
@@ -104,8 +102,8 @@ func (m *Machine) purged(in Purged) {
 	}
 }
 
-func (m *Machine) purgeDeadline() time.Duration {
-	if p := &m.purging; p.through != 0 && !p.out && p.dueAt > m.now && !m.unfit() {
+func (p *purging) purgeDeadline(m *Machine) time.Duration {
+	if p.through != 0 && !p.out && p.dueAt > m.now && !m.unfit() {
 		return p.dueAt
 	}
 	return never // what else it waits for is a save
@@ -128,8 +126,7 @@ type ErasureStatus struct {
 	Files    int           // that no row names, and whose bytes this replica has yet to delete
 }
 
-func (m *Machine) erasureStatus() ErasureStatus {
-	p := &m.purging
+func (p *purging) status(m *Machine) ErasureStatus {
 	s := ErasureStatus{Last: raft.Index(m.chat.LastErasure()), Purged: p.done, Why: p.why, RetentionSec: m.chat.RetentionSec(), Reports: m.chat.OpenReports()}
 	if s.ToDelete, s.Blanking = m.chat.Sweeps(); p.through != 0 {
 		s.Waiting = max(m.now-p.since, 0)
@@ -137,12 +134,6 @@ func (m *Machine) erasureStatus() ErasureStatus {
 	if s.ToDelete > 0 || s.Blanking {
 		s.Sweeping = m.now - p.sweptAt
 	}
-	if s.Files = len(m.files.removal.orphans); m.leads() {
-		s.Files = max(s.Files, len(m.files.removal.objects))
-	}
-	if o := m.files.removal.orphans; len(o) > 0 && o[0].at < m.now && !m.rowsAreProven() {
-		s.Purged, s.Waiting = 0, max(s.Waiting, m.now-o[0].at+m.cfg.FileGrace)
-		s.Why = "it deletes no files until a majority of the servers has confirmed its rows"
-	}
+	m.files.addOrphansTo(m, &s)
 	return s
 }

@@ -39,6 +39,19 @@ type shellQuery interface {
 	fromShell()
 }
 
+// forPerson says that a query of the shell needs a device all the same.
+func forPerson(q Query) bool {
+	switch q := q.(type) {
+	case MayUpload:
+		return !q.ByOperator
+	case Upload:
+		return !q.ByOperator
+	case OpenFile:
+		return !q.ByOperator
+	}
+	return false
+}
+
 // asking is what a query is answered with.
 type asking struct {
 	call  *Call

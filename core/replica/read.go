@@ -140,7 +140,7 @@ func (m *Machine) askRaft(now time.Duration, out *Output) {
 func (m *Machine) serve(now time.Duration, p *pendingRead, out *Output) {
 	switch {
 	case p.forNotifier:
-		m.leadConfirmed(p)
+		m.notifier.leadConfirmed(m, p)
 	case p.attach != nil:
 		m.attachConfirmed(*p.attach, out)
 	case p.query == nil:
@@ -155,7 +155,7 @@ func (m *Machine) giveUp(p *pendingRead, out *Output) {
 		return
 	}
 	if p.forNotifier {
-		m.notifier.confirming = false
+		m.notifier.leadUnconfirmed()
 		return
 	}
 	c := p.query

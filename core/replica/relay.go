@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -59,7 +60,7 @@ const (
 )
 
 // takesRelay answers a query if nothing can be relayed now.
-func (m *Machine) takesRelay(a asking) bool {
+func (rs *relays) takesRelay(m *Machine, a asking) bool {
 	switch {
 	case a.call.Stale:
 		m.rejectQuery(a.call, chat.Code(session.Misuse), a.out)
@@ -69,7 +70,7 @@ func (m *Machine) takesRelay(a asking) bool {
 		m.refuseFor(a.call, Differ, time.Second, a.out)
 	case m.room.short:
 		m.refuseFor(a.call, NoSpace, spaceAfter, a.out)
-	case len(m.relays.waiting) >= maxRelays:
+	case len(rs.waiting) >= maxRelays:
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
 		return true
@@ -77,13 +78,13 @@ func (m *Machine) takesRelay(a asking) bool {
 	return false
 }
 
-func (m *Machine) relay(c *Call, r Relay) {
-	m.relays.waiting = append(m.relays.waiting, relayWaiter{r, new(*c), m.now, m.now + operateWithin})
+func (rs *relays) add(m *Machine, c *Call, r Relay) {
+	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + operateWithin})
 }
 
-// forwardRelays gives up those that cannot be answered here, and sends those that are due to the leader.
-func (m *Machine) forwardRelays(out *Output) {
-	m.relays.waiting = slices.DeleteFunc(m.relays.waiting, func(w relayWaiter) bool {
+// tend gives up those that cannot be answered here, and sends those that are due to the leader.
+func (rs *relays) tend(m *Machine, out *Output) {
+	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
 		over := m.now >= w.until || m.resigning || m.unfit() || m.comparing.split
 		if over {
 			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
@@ -91,30 +92,29 @@ func (m *Machine) forwardRelays(out *Output) {
 		return over
 	})
 	var due []Relay
-	for i := range m.relays.waiting {
-		if w := &m.relays.waiting[i]; w.sendAt <= m.now {
+	for i := range rs.waiting {
+		if w := &rs.waiting[i]; w.sendAt <= m.now {
 			due, w.sendAt = append(due, w.Relay), m.now+forwardEvery
 		}
 	}
 	for i := range due { // proposing may apply entries, which changes the list of those that wait
 		if m.leads() {
-			m.proposeRelay(&due[i], out)
+			rs.propose(m, &due[i], out)
 		} else if m.role.Leader != 0 {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Relay: &due[i]})
 		}
 	}
 }
 
-// proposeRelay is the leader's part. What it cannot take now is sent again.
-func (m *Machine) proposeRelay(r *Relay, out *Output) {
-	rs := &m.relays
+// propose is the leader's part. What it cannot take now is sent again.
+func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	if r.Post == nil && len(r.Messages) == 0 || !m.decides() || m.room.short || len(rs.proposed) >= maxRelays ||
 		slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.name == r.name() }) {
 		return
 	}
 	var data [][]byte
-	for _, cmd := range m.toPropose(r) {
+	for _, cmd := range rs.toPropose(m, r) {
 		e := entry{level: m.chat.Level(), date: m.date, command: chat.EncodeCommand(cmd)}
 		if len(e.command) > chat.MaxCommand {
 			return
@@ -131,7 +131,7 @@ func (m *Machine) proposeRelay(r *Relay, out *Output) {
 
 // toPropose gives the commands of a Relay that are not applied, if there is room for them. An import leaves half of what may wait for the
 // disk to the people who chat.
-func (m *Machine) toPropose(r *Relay) (list []chat.Command) {
+func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
 		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
 			return nil
@@ -139,45 +139,61 @@ func (m *Machine) toPropose(r *Relay) (list []chat.Command) {
 		return []chat.Command{*r.Post}
 	}
 	batches := 0
-	for _, p := range m.relays.proposed {
+	for _, p := range rs.proposed {
 		batches += int(flag(p.name.conversation != 0))
 	}
 	if batches >= maxImportBatches || m.applied > m.store.durable+maxBehind/2 || m.chat.ImportWaits() {
 		return nil
 	}
-	for _, msg := range m.notImported(r.Messages) {
+	for _, msg := range notImported(m, r.Messages) {
 		list = append(list, m.chat.WithoutErased(msg))
 	}
 	return list
 }
 
-// answerRelays answers those for which decided gives a reply. It may change a waiter for which it gives none.
-func (m *Machine) answerRelays(out *Output, decided func(*relayWaiter) (Reply, bool)) {
-	left := m.relays.waiting[:0]
-	for _, w := range m.relays.waiting {
+// answer answers those for which decided gives a reply. It may change a waiter for which it gives none.
+func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Reply, bool)) {
+	left := rs.waiting[:0]
+	for _, w := range rs.waiting {
 		if r, ok := decided(&w); ok {
 			m.reply(w.call, r, out)
 		} else {
 			left = append(left, w)
 		}
 	}
-	clear(m.relays.waiting[len(left):])
-	m.relays.waiting = left
+	clear(rs.waiting[len(left):])
+	rs.waiting = left
 }
 
+// deposed forgets what only a leader knows.
+func (rs *relays) deposed() { rs.proposed = nil }
+
 // installed gives up those that wait: a snapshot may hold their entries, which are then never applied here. Their callers repeat them.
-func (r *relays) installed(now time.Duration) {
-	for i := range r.waiting {
-		r.waiting[i].until = now
+func (rs *relays) installed(now time.Duration) {
+	for i := range rs.waiting {
+		rs.waiting[i].until = now
 	}
 }
 
-func (m *Machine) relayDeadline() time.Duration {
+func (rs *relays) deadline() time.Duration {
 	d := never
-	for i := range m.relays.waiting {
-		d = min(d, m.relays.waiting[i].sendAt, m.relays.waiting[i].until)
+	for i := range rs.waiting {
+		d = min(d, rs.waiting[i].sendAt, rs.waiting[i].until)
 	}
 	return d
 }
 
-func (r *relays) clone() relays { return relays{slices.Clone(r.waiting), slices.Clone(r.proposed)} }
+func (rs *relays) clone() relays { return relays{slices.Clone(rs.waiting), slices.Clone(rs.proposed)} }
+
+// summary is for Machine.Hash. It is empty while nothing is under way.
+func (rs *relays) summary(m *Machine) (s string) {
+	for _, w := range rs.waiting {
+		s += fmt.Sprint(w.name(), w.sendAt, w.until)
+	}
+	for _, p := range rs.proposed {
+		if p.index > m.applied {
+			s += fmt.Sprint(p)
+		}
+	}
+	return s
+}

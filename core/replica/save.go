@@ -288,11 +288,13 @@ func (m *Machine) installed(now time.Duration, snap *Snapshot, saved Saved, out 
 	// What was found of the rows before, even a moment ago, says nothing of these.
 	s.condemn, m.scrubbing.outdated = false, m.scrubbing.out
 	m.copied(index, out)
-	m.overlay, m.files.indexed = overlay{floor: index}, false
-	m.log, s.compacted, m.purging = logSize{compact: index}, index, purging{out: m.purging.out}
+	m.overlay = overlay{floor: index}
+	m.log, s.compacted = logSize{compact: index}, index
+	m.files.installed()
+	m.erasure.installed()
 	m.feeds.closeAll(m, Resume, out)
 	m.fetches.restart(m, out)
-	m.notifier.texts = messageTexts{}
+	m.notifier.installed()
 	m.door.installed(m, snap.Mark.Term, out)
 	m.installedSnapshot(snap, out)
 	out.Notes = append(out.Notes, Note{Kind: SnapshotInstalled, Index: index})

@@ -42,7 +42,8 @@ const shortLog = 8
 
 func (m *Machine) disk(now time.Duration, free int64, out *Output) {
 	r, was := &m.room, m.room
-	r.free, r.short, m.files.written = free, free < m.cfg.SoftSpace, 0
+	r.free, r.short = free, free < m.cfg.SoftSpace
+	m.files.spaceMeasured()
 	if free/2 >= was.free {
 		m.courier.retryAt = 0 // there may have been no room for a snapshot
 	}
