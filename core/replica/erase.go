@@ -29,6 +29,8 @@ func (e *erasure) applied(m *Machine, out *Output) {
 // installed has the purge begin anew after a snapshot.
 func (e *erasure) installed() { e.purging = purging{out: e.purging.out} }
 
+func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.expirer }
+
 // summary is for Machine.Hash. It is empty as long as there is neither an erasure nor a retention.
 func (e *erasure) summary(m *Machine) string {
 	x, w := &e.expirer, &e.sweeper

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 // expirer is the leader's part of retention. Now and then it finds the messages that are too old, and has them erased.
 type expirer struct {
 	survey survey
-	read   ownFetch
+	read   storeRead
 	entry  raft.Index    // the last one that it has proposed
 	lookAt time.Duration // when the next survey begins
 }
@@ -41,7 +40,7 @@ func (e *expirer) expire(m *Machine, out *Output) {
 	}
 	if len(e.survey.found) < maxProbes {
 		if ranges := e.survey.next(m.chat); len(ranges) > 0 {
-			fetchOwn(m, &e.read, ranges, out)
+			e.read = m.startRead(ranges, out)
 			return
 		}
 	}
@@ -74,6 +73,12 @@ func (e *expirer) expireDeadline(m *Machine) time.Duration {
 	}
 	return never
 }
+
+// The expirer is a reader whose probes are validated one by one.
+func (e *expirer) pending() *storeRead                { return &e.read }
+func (e *expirer) needs() need                        { return need{} }
+func (e *expirer) overtaken(*Machine, raft.Index)     {}
+func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.after(m, v) }
 
 // survey finds out how many messages of some conversations are too old. Times never fall within a conversation, so it is a binary
 // search in each. Its lists are never changed in place.
@@ -130,16 +135,18 @@ func (p probe) asks() row.Range {
 	return chat.MessageAt(p.index)
 }
 
-// surveyed gives a survey as it is after the store's answer to its ranges.
-func surveyed(m *Machine, v survey, answer Rows) survey {
+// after gives a survey as it is after the store's answer to its ranges.
+func (v survey) after(m *Machine, answer view) survey {
 	v.probes = slices.Clone(v.probes)
 	for i := range v.probes {
-		p, rows := &v.probes[i], answer.Sets[i]
-		if len(rows) == 0 {
-			rows = m.overlay.merge(p.asks(), answer.Index, nil)
-		}
-		if p.seq <= m.chat.ErasedThrough(p.Conversation) { // next begins it anew
+		p := &v.probes[i]
+		own, ok := answer.next(m, 1, need{conversation: p.Conversation, from: p.seq})
+		if !ok { // survey.next begins it anew
 			continue
+		}
+		rows := own.stored(0) // a message's place and time never change
+		if len(rows) == 0 {
+			rows = own.current()
 		}
 		if err := p.take(rows); err != nil {
 			m.stop("read message %d of conversation %d: %v; verify the store", p.seq, p.Conversation, err)
@@ -167,16 +174,4 @@ func (p *probe) take(rows []row.Row) error {
 	}
 	p.seq, p.index = (p.old.Through+p.young+1)/2, 0
 	return nil
-}
-
-// messageIn reads the answer to a chat.MessageAt, which must be a certain message.
-func messageIn(rows []row.Row, id chat.ConversationID, seq uint64) (chat.Message, error) {
-	if len(rows) != 1 {
-		return chat.Message{}, errRowMissing
-	}
-	msg, err := chat.MessageOf(rows[0])
-	if err == nil && (msg.Conversation != id || msg.Seq != seq) {
-		err = fmt.Errorf("message %d of conversation %d is in its place", msg.Seq, msg.Conversation)
-	}
-	return msg, err
 }

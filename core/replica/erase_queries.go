@@ -103,6 +103,11 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	surveyFor(m, f, survey{left: aging}, a.out)
 }
 
+// previewFetched takes the rows that surveyFor has asked for.
+func previewFetched(m *Machine, f fetch, v view, out *Output) {
+	surveyFor(m, f, f.survey.after(m, v), out)
+}
+
 // surveyFor goes on with the survey of a preview, and answers at its end.
 func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.next(m.chat); len(ranges) > 0 {

@@ -15,7 +15,7 @@ import (
 type sweeper struct {
 	piece  chat.Piece
 	places []uint64 // of the piece's messages, as far as they are known: the last ones
-	read   ownFetch
+	read   storeRead
 	entry  raft.Index    // the step that is under way; 0: none is
 	since  time.Duration // when its piece was begun
 	nextAt time.Duration
@@ -32,19 +32,6 @@ const (
 	maxSkips    = 64
 	longestRest = 250 * time.Millisecond
 )
-
-// ownFetch is a question to the store that the leader asks for itself.
-type ownFetch struct {
-	id     uint64     // 0: none is out
-	at     raft.Index // the overlay keeps what came after this until then
-	ranges []row.Range
-}
-
-func fetchOwn(m *Machine, f *ownFetch, ranges []row.Range, out *Output) {
-	m.fetches.nextID++
-	*f = ownFetch{m.fetches.nextID, m.store.durable, ranges}
-	out.Fetches = append(out.Fetches, Fetch{ID: f.id, At: f.at, Ranges: ranges})
-}
 
 // sweeps says that this replica has rows to sweep, and is doing nothing about that at the moment.
 func (w *sweeper) sweeps(m *Machine) bool {
@@ -67,7 +54,7 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 		return
 	}
 	if w.places = m.chat.Places(p.Conversation, p.From, p.To); w.unplaced() >= p.From {
-		fetchOwn(m, &w.read, []row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
+		w.read = m.startRead([]row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
 		return
 	}
 	w.readPiece(m, out)
@@ -90,20 +77,29 @@ func (w *sweeper) readPiece(m *Machine, out *Output) {
 	for i, index := range w.places {
 		ranges[i] = chat.MessageAt(index)
 	}
-	fetchOwn(m, &w.read, append(ranges, m.chat.SweepRanges(w.piece)...), out)
+	w.read = m.startRead(append(ranges, m.chat.SweepRanges(w.piece)...), out)
 }
 
-// pieceFetched goes on with the places of a piece, or with its rows.
-func (w *sweeper) pieceFetched(m *Machine, ranges []row.Range, answer Rows, out *Output) {
+func (w *sweeper) pending() *storeRead { return &w.read }
+
+func (w *sweeper) needs() need {
+	return need{conversation: w.piece.Conversation, from: w.piece.From, evenErased: true}
+}
+
+// overtaken means that an earlier step was still under way. The next piece is read once that is stored.
+func (w *sweeper) overtaken(m *Machine, step raft.Index) {
+	if w.entry = step; step == 0 {
+		w.rest(m.now)
+	}
+}
+
+// take goes on with the places of a piece, or with its rows.
+func (w *sweeper) take(m *Machine, v view, out *Output) {
 	p := w.piece
 	var err error
-	if m.chat.Outdated(p) {
-		w.rest(m.now)
-	} else if step := m.overlay.shortenedAt(ranges, answer); step != 0 {
-		w.entry = step // an earlier step is not stored yet: the piece is read again once it is
-	} else if w.unplaced() < p.From {
-		err = w.stepFor(m, ranges, answer, out)
-	} else if stored, bad := chat.PlacesOf(m.overlay.merge(ranges[0], answer.Index, answer.Sets[0]), p.Conversation, p.From, w.unplaced()); bad != nil {
+	if w.unplaced() < p.From {
+		err = w.stepFor(m, v, out)
+	} else if stored, bad := chat.PlacesOf(v.current(), p.Conversation, p.From, w.unplaced()); bad != nil {
 		err = bad
 	} else {
 		w.places = slices.Concat(stored, w.places)
@@ -114,12 +110,12 @@ func (w *sweeper) pieceFetched(m *Machine, ranges []row.Range, answer Rows, out 
 	}
 }
 
-func (w *sweeper) stepFor(m *Machine, ranges []row.Range, answer Rows, out *Output) (err error) {
+func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 	p := w.piece
 	messages, bytes := make([]chat.Message, len(w.places)), 0
 	for i, index := range w.places {
-		rows := answer.Sets[i]
-		if said, ok := m.overlay.find(ranges[i], raft.Index(index)); ok && len(rows) == 0 {
+		rows := answer.stored(i)
+		if said, ok := m.overlay.find(chat.MessageAt(index), raft.Index(index)); ok && len(rows) == 0 {
 			rows = []row.Row{said}
 		}
 		if messages[i], err = messageIn(rows, p.Conversation, p.From+uint64(i)); err != nil {
@@ -127,10 +123,7 @@ func (w *sweeper) stepFor(m *Machine, ranges []row.Range, answer Rows, out *Outp
 		}
 		bytes += perMessage + len(messages[i].Body)
 	}
-	var others []row.Row
-	for i := len(messages); i < len(ranges); i++ {
-		others = append(others, m.overlay.merge(ranges[i], answer.Index, answer.Sets[i])...)
-	}
+	others := answer.currentFrom(len(messages))
 	for _, r := range others { // an edit can be much longer than its message's row
 		for _, v := range r.Values {
 			bytes += len(v.Str)
@@ -173,20 +166,4 @@ func (w *sweeper) takeStep(m *Machine, cmd chat.Command, out *Output) {
 	if w.entry = proposeStep(m, cmd, out); w.entry == 0 {
 		w.nextAt = m.now + refusedPause
 	}
-}
-
-// ownFetched takes the store's answer if it is for the sweeper or the expirer.
-func (m *Machine) ownFetched(in Fetched, out *Output) bool {
-	switch in.ID {
-	case m.erasure.sweeper.read.id:
-		ranges := m.erasure.sweeper.read.ranges
-		m.erasure.sweeper.read = ownFetch{}
-		m.erasure.pieceFetched(m, ranges, in.Rows, out)
-	case m.erasure.expirer.read.id:
-		m.erasure.expirer.read, m.erasure.expirer.survey = ownFetch{}, surveyed(m, m.erasure.expirer.survey, in.Rows)
-	default:
-		return false
-	}
-	m.dropOverlay()
-	return true
 }

@@ -1,10 +1,10 @@
 package replica
 
 import (
-	"errors"
 	"slices"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/row"
 	"parley/core/session"
 )
@@ -24,7 +24,7 @@ type lookup struct {
 	conversation chat.ConversationID
 	seq          uint64
 	index        uint64        // of the message; 0: its place is read first
-	fetch        uint64        // that is under way; 0: none is
+	read         storeRead     // of the next step
 	activity     bool          // it is read too, once the message is there
 	replaced     *chat.Message // the message, while its present text is read
 
@@ -65,9 +65,10 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 	ready = batch[:first]
 	fetches, countings, stopped := 0, 0, map[session.DeviceID]bool{}
 	var changing map[uint64]bool
-	for _, w := range batch[first:] {
+	for i := first; i < len(batch); i++ {
+		w := &batch[i]
 		if fetches < maxLookups {
-			m.lookUp(&w, out)
+			m.lookUp(w, out)
 		}
 		if w.lookup.seq != 0 {
 			fetches++
@@ -75,7 +76,7 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 		}
 		if w.lookup.count.open() && !stopped[w.call.Device] {
 			if countings < maxCountings {
-				m.count(&w, out)
+				m.count(w, out)
 			}
 			if w.lookup.count.open() {
 				countings++
@@ -89,10 +90,10 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 			stopped[w.call.Device], changing[message] = changing[message], true
 		}
 		if stopped[w.call.Device] {
-			later = append(later, w)
+			later = append(later, *w)
 		} else {
 			w.evidence.Own = w.lookup.count.OwnCount
-			ready = append(ready, w)
+			ready = append(ready, *w)
 		}
 	}
 	return ready, later
@@ -157,7 +158,7 @@ func (w *waiting) takeActivity(bytes string) {
 
 // lookUp goes on until the evidence is there or the store is asked.
 func (m *Machine) lookUp(w *waiting, out *Output) {
-	for l := &w.lookup; l.seq != 0 && l.fetch == 0 && m.fatal == ""; {
+	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}
 		if w.evidence.Message != nil {
 			ranges = chat.ActivityRanges(l.conversation, l.seq, l.seq)
@@ -167,46 +168,42 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 			ranges[0] = chat.MessageAt(l.index)
 		}
 		if rows := m.overlay.merge(ranges[0], m.overlay.floor, nil); len(rows) > 0 {
-			m.lookedUp(w, rows)
+			m.validate(w, viewOf(rows), out)
 			continue
 		}
 		m.askStore(l, ranges, out)
 	}
 }
 
+// askStore reads rows that the overlay does not have. Later changes come through activityChanged.
 func (m *Machine) askStore(l *lookup, ranges []row.Range, out *Output) {
-	m.fetches.nextID++
-	l.fetch = m.fetches.nextID
-	out.Fetches = append(out.Fetches, Fetch{ID: l.fetch, At: m.store.durable, Ranges: ranges})
+	l.read = m.startRead(ranges, out)
+	l.read.asStored = true
 }
 
-// lookupFetched takes the store's answer, unless its command was sent to another leader meanwhile.
-func (m *Machine) lookupFetched(in Fetched) {
-	for i := range m.door.batch {
-		switch w := &m.door.batch[i]; {
-		case w.lookup.fetch == 0 || w.lookup.fetch != in.ID:
-		case w.lookup.count.open():
-			m.counted(w, slices.Concat(in.Rows.Sets...))
-		default:
-			m.lookedUp(w, slices.Concat(in.Rows.Sets...))
-		}
+func (w *waiting) pending() *storeRead { return &w.lookup.read }
+
+func (w *waiting) needs() need {
+	if c := &w.lookup.count; c.open() {
+		return need{conversation: c.Conversation, from: c.done + 1}
 	}
+	return need{conversation: w.lookup.conversation, from: w.lookup.seq}
 }
 
-func (m *Machine) lookedUp(w *waiting, rows []row.Row) {
-	l := w.lookup
-	if l.seq <= m.chat.ErasedThrough(l.conversation) { // its rows may be gone, and Apply will not ask for it
-		w.lookup = lookup{}
-	} else if err := w.takeRows(rows, m.chat); err != nil {
+// overtaken lets the command go without evidence: Apply asks for none about erased messages.
+func (w *waiting) overtaken(*Machine, raft.Index) { w.lookup = lookup{} }
+
+func (w *waiting) take(m *Machine, v view, _ *Output) {
+	if l := w.lookup; l.count.open() {
+		m.counted(w, v.allStored())
+	} else if err := w.takeRows(v.allStored(), m.chat); err != nil {
 		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
 	}
 }
 
-var errRowMissing = errors.New("its row is missing")
-
 func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 	l := &w.lookup
-	if l.fetch = 0; l.index == 0 {
+	if l.index == 0 {
 		places, err := chat.PlacesOf(rows, l.conversation, l.seq, l.seq)
 		if err == nil {
 			l.index = places[0]

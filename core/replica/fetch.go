@@ -10,18 +10,16 @@ import (
 	"parley/core/row"
 )
 
-// fetches are questions to the store that are under way.
+// fetches are the reads of queries and feeds that are under way.
 type fetches struct {
-	nextID uint64
+	nextID uint64  // the last one that any reader has got
 	out    []fetch // by id
 }
 
 // fetch is one of them, and what goes on when it is answered: a History, or a feed catching up. Either
 // has two steps: where messages are, or the events that point at them; then the messages.
 type fetch struct {
-	id     uint64
-	at     raft.Index
-	ranges []row.Range
+	storeRead
 
 	call  *Call // a History, with
 	reply *Reply
@@ -59,12 +57,18 @@ type fetch struct {
 }
 
 func (m *Machine) fetch(f fetch, ranges []row.Range, out *Output) {
-	m.fetches.nextID++
-	f.id, f.at, f.ranges = m.fetches.nextID, m.store.durable, ranges
+	f.storeRead = m.startRead(ranges, out)
 	m.reserve(&f)
 	m.turns.loads(f.place, f.loading)
 	m.fetches.out = append(m.fetches.out, f)
-	out.Fetches = append(out.Fetches, Fetch{ID: f.id, At: f.at, Ranges: ranges})
+}
+
+// remove takes one that is under way out of the list.
+func (f *fetches) remove(id uint64) fetch {
+	i := slices.IndexFunc(f.out, func(f fetch) bool { return f.id == id })
+	removed := f.out[i]
+	f.out = slices.Delete(f.out, i, i+1)
+	return removed
 }
 
 // reserve keeps room for what a fetch will come to.
@@ -142,67 +146,45 @@ func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 	m.turns.line(f.place, turn{rest: &f})
 }
 
-func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
-	if in.Rows.Index > m.applied { // from a snapshot that the store has installed. It says so next, and all reads begin anew
-		return
+func (f *fetch) pending() *storeRead { return &f.storeRead }
+
+// needs names the messages of a History. Feeds, lists and searches span conversations, and leave out what is erased when they answer.
+// A range may end early: a list then has a short page (see listFetched), and a History loses only rows from before its first message.
+func (f *fetch) needs() need {
+	n := need{mayEndEarly: true}
+	if f.call != nil && f.reply != nil && f.reply.Thread != nil && f.reply.Thread.Last > 0 {
+		n.conversation, n.from = f.reply.Thread.Conversation, max(f.reply.Thread.First, 1)
 	}
-	if in.ID == m.notifier.texts.fetch {
-		m.notifier.textsFetched(m, in)
-		return
-	}
-	if m.ownFetched(in, out) {
-		return
-	}
-	i := slices.IndexFunc(m.fetches.out, func(f fetch) bool { return f.id == in.ID })
-	if i < 0 {
-		m.lookupFetched(in)
-		return
-	}
-	f := m.fetches.out[i]
-	m.fetches.out = slices.Delete(m.fetches.out, i, i+1)
-	defer func() { m.turns.loads(f.place, -f.loading) }()
-	invariant(in.Rows.Index >= f.at && len(in.Rows.Sets) == len(f.ranges),
-		"fetch %d asked for %d sets at %d, got %d at %d", f.id, len(f.ranges), f.at, len(in.Rows.Sets), in.Rows.Index)
-	if f.step == readsAges && f.call != nil {
-		surveyFor(m, f, surveyed(m, *f.survey, in.Rows), out)
-		m.dropOverlay()
-		return
-	}
-	var rows []row.Row
-	for i, r := range f.ranges {
-		if set := in.Rows.Sets[i]; f.messages && !f.editing {
-			rows = append(rows, set...)
-		} else {
-			rows = append(rows, m.overlay.merge(r, in.Rows.Index, set)...)
-		}
-	}
-	m.dropOverlay()
-	switch {
-	case f.call == nil && f.load == nil: // who asked has gone
-		m.done(&f)
-	case m.wasErased(&f):
-		m.done(&f)
-		m.await(f.call)
-	case f.editing:
-		m.editsFetched(f, rows, out)
-	case f.messages:
-		m.pieceFound(f, rows, out)
-	case f.step == readsList:
-		m.listFetched(f, in.Rows.Sets[0], rows, out)
-	case f.step == readsActions:
-		m.actionsFetched(f, rows, out)
-	case f.step == readsPlaces:
-		m.placesFound(f, rows, out)
-	case f.step != noIndexStep:
-		m.indexFetched(f, rows, out)
-	default:
-		m.found(f, rows, out)
-	}
+	return n
 }
 
-// wasErased says that a History has lost some of its messages since it began. Their rows may be gone, so it begins anew.
-func (m *Machine) wasErased(f *fetch) bool {
-	return f.reply != nil && f.reply.Thread != nil && f.reply.Thread.Last > 0 && m.chat.ErasedThrough(f.reply.Thread.Conversation) >= max(f.reply.Thread.First, 1)
+// overtaken gives the query a new turn.
+func (f *fetch) overtaken(m *Machine, _ raft.Index) {
+	m.done(f)
+	m.await(f.call)
+}
+
+func (f *fetch) take(m *Machine, v view, out *Output) {
+	switch {
+	case f.call == nil && f.load == nil: // who asked has gone
+		m.done(f)
+	case f.editing:
+		m.editsFetched(*f, v.current(), out)
+	case f.messages: // their edits are read next
+		m.pieceFound(*f, v.allStored(), out)
+	case f.step == readsAges:
+		previewFetched(m, *f, v, out)
+	case f.step == readsList:
+		m.listFetched(*f, v.stored(0), v.current(), out)
+	case f.step == readsActions:
+		m.actionsFetched(*f, v.current(), out)
+	case f.step == readsPlaces:
+		m.placesFound(*f, v.current(), out)
+	case f.step != noIndexStep:
+		m.indexFetched(*f, v.current(), out)
+	default:
+		m.found(*f, v.current(), out)
+	}
 }
 
 // found goes on with the rows that were asked for.
@@ -212,8 +194,8 @@ func (m *Machine) found(f fetch, rows []row.Row, out *Output) {
 		f.edits = m.chat.WithErasedAuthors(rows, f.edits)
 	}
 	switch {
-	case m.wasErased(&f):
-		m.await(f.call)
+	case f.needs().isLost(m.chat): // the last piece may have waited for its turn, and then come from memory
+		f.overtaken(m, 0)
 	case f.step == readsReports:
 		m.reportsFetched(f, rows, out)
 	case f.call != nil && !f.messages:
@@ -251,12 +233,12 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 	// The conversation may have got its first edit or activity meanwhile.
 	incomplete := !f.withEdits && m.chat.HasEdits(id) || !f.withActivities && m.chat.HasActivity(id)
 	if f.edits.after(r.Pos) && (incomplete || !m.updatePage(&f, &r)) { // the text of that position is gone: read again
-		m.await(f.call)
+		f.overtaken(m, 0)
 		return
 	}
 	uid, access := m.chat.Access(chat.DeviceID(f.call.Device))
 	if in, code := m.chat.Find(uid, chat.Where{ID: id}); len(f.activities) > 0 && (access != chat.OK || code != chat.OK || in.First > max(t.First, 1)) {
-		m.await(f.call) // activities are as they are now, so the right to read must still hold
+		f.overtaken(m, 0) // activities are as they are now, so the right to read must still hold
 		return
 	}
 	q := f.call.Query.(History)
@@ -280,26 +262,9 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 	m.reply(f.call, r, out)
 }
 
-// dropOverlay forgets rows that are stored, unless a view may still be under way that lacks them.
-func (m *Machine) dropOverlay() {
-	upTo := m.store.durable
-	for i := range m.fetches.out {
-		upTo = min(upTo, m.fetches.out[i].at)
-	}
-	if texts := &m.notifier.texts; texts.fetch != 0 {
-		upTo = min(upTo, texts.at)
-	}
-	for _, own := range [...]*ownFetch{&m.erasure.sweeper.read, &m.erasure.expirer.read} {
-		if own.id != 0 {
-			upTo = min(upTo, own.at)
-		}
-	}
-	m.overlay.drop(upTo)
-}
-
 // restart answers queries that were under way when a snapshot replaced the rows; feeds are closed
 // by the install itself.
-func (f *fetches) restart(m *Machine, out *Output) {
+func (f *fetches) restart(m *Machine) {
 	old := f.out
 	f.out = nil
 	for i := range old {

@@ -178,7 +178,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Stored:
 		m.stored(now, in.Saved, out)
 	case Fetched:
-		m.fetched(now, in, out)
+		m.fetched(in, out)
 	case Matched:
 		m.matched(in, out)
 	case Exported:

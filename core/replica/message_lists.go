@@ -80,8 +80,7 @@ func (q ListMessages) answer(m *Machine, a asking) {
 func (m *Machine) listFetched(f fetch, stored, rows []row.Row, out *Output) {
 	q := f.call.Query.(ListMessages)
 	if list, _ := q.rows(m, f.call.Device); list != f.ranges[0] { // the rows are as they are now, so the name and the rights must be
-		m.done(&f)
-		m.await(f.call)
+		f.overtaken(m, 0)
 		return
 	}
 	limit, found := q.limit(), &Found{Indexed: m.applied}
@@ -108,7 +107,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	kind, r, found := f.call.Query.(ListMessages).Kind, *f.reply, *f.reply.Found
 	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
 	if code != chat.OK {
-		m.await(f.call) // and is refused as any read
+		f.overtaken(m, 0) // and is refused as any read
 		return
 	}
 	if len(rows) != len(f.places) && !m.mayLack(f.call.Query.(ListMessages), uid) {

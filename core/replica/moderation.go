@@ -63,7 +63,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 	q, dev := f.call.Query.(ListReports), chat.DeviceID(f.call.Device)
 	uid, code := m.chat.Access(dev)
 	if code != chat.OK || !m.chat.Whoami(dev).Admin || !slices.Equal(q.messages(m), f.places) {
-		m.await(f.call)
+		f.overtaken(m, 0)
 		return
 	}
 	if len(rows) != len(f.places) {

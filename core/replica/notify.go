@@ -319,5 +319,5 @@ func (n *notifier) summary() string {
 	if n.lastID == 0 && n.lookAt == 0 {
 		return ""
 	}
-	return fmt.Sprint(n.lastID, len(n.requests), n.targets, n.lookAt, n.commitAt, n.leadsUntil, len(n.texts.list), n.texts.fetch)
+	return fmt.Sprint(n.lastID, len(n.requests), n.targets, n.lookAt, n.commitAt, n.leadsUntil, len(n.texts.list), n.texts.read.id)
 }

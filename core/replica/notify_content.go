@@ -56,8 +56,7 @@ type messageTexts struct {
 	list   []messageText // the oldest first
 	wanted []chat.Alert  // in this round
 	asked  []chat.Alert  // by …
-	fetch  uint64        // … this one; 0: none is out
-	at     raft.Index    // the overlay keeps what came after this until then
+	read   storeRead     // … this one
 }
 
 type messageText struct {
@@ -95,31 +94,32 @@ func (n *notifier) fetchTexts(m *Machine, out *Output) {
 		t.list = nil
 	}
 	wanted := t.wanted
-	if t.wanted = nil; len(wanted) == 0 || t.fetch != 0 {
+	if t.wanted = nil; len(wanted) == 0 || t.read.id != 0 {
 		return
 	}
 	var ranges []row.Range
 	for i := range wanted {
 		ranges = append(ranges, rangesOf(&wanted[i])...)
 	}
-	m.fetches.nextID++
-	t.asked, t.fetch, t.at = wanted, m.fetches.nextID, m.store.durable
-	out.Fetches = append(out.Fetches, Fetch{ID: t.fetch, At: t.at, Ranges: ranges})
+	t.asked, t.read = wanted, m.startRead(ranges, out)
 }
 
-func (n *notifier) textsFetched(m *Machine, in Fetched) {
+// The notifier is a reader whose texts are validated one by one. The next round asks again for those that it still misses.
+func (n *notifier) reader() reader                 { return n }
+func (n *notifier) pending() *storeRead            { return &n.texts.read }
+func (n *notifier) needs() need                    { return need{} }
+func (n *notifier) overtaken(*Machine, raft.Index) {}
+
+func (n *notifier) take(m *Machine, v view, _ *Output) {
 	t := &n.texts
-	asked, sets := t.asked, in.Rows.Sets
-	t.asked, t.fetch, n.lookAt = nil, 0, 0
+	asked := t.asked
+	t.asked, n.lookAt = nil, 0
 	for _, alert := range asked {
-		var rows []row.Row
-		for _, r := range rangesOf(&alert) {
-			rows, sets = append(rows, m.overlay.merge(r, in.Rows.Index, sets[0])...), sets[1:]
-		}
-		if alert.Seq <= m.chat.ErasedThrough(alert.Conversation) {
+		own, ok := v.next(m, len(rangesOf(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
+		if !ok {
 			continue
 		}
-		msg, err := revisedMessage(m, rows)
+		msg, err := revisedMessage(m, own.current())
 		if err != nil {
 			m.stop("read message %d of conversation %d: %v; verify the store", alert.Seq, alert.Conversation, err)
 			return
@@ -128,7 +128,6 @@ func (n *notifier) textsFetched(m *Machine, in Fetched) {
 		t.list = append(t.list, messageText{alert.Message, msg.Date, strings.Clone(body)})
 	}
 	t.list = slices.Delete(t.list, 0, max(len(t.list)-maxTexts, 0))
-	m.dropOverlay()
 }
 
 // revisedMessage reads the rows of rangesOf.

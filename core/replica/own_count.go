@@ -43,9 +43,9 @@ func (c *counting) pieceEnd() uint64 { return min(c.To, c.done+loadingEach) }
 
 // count goes on until the evidence is there or the store is asked.
 func (m *Machine) count(w *waiting, out *Output) {
-	for l := &w.lookup; l.count.open() && l.fetch == 0 && m.fatal == ""; {
-		if m.countsErased(&l.count) {
-			*l = lookup{}
+	for l := &w.lookup; l.count.open() && l.read.id == 0 && m.fatal == ""; {
+		if w.needs().isLost(m.chat) {
+			w.overtaken(m, 0)
 		} else if ranges := m.toRead(&l.count); len(ranges) > 0 {
 			m.askStore(l, ranges, out)
 		} else {
@@ -88,23 +88,14 @@ func (m *Machine) toRead(c *counting) (ranges []row.Range) {
 	return ranges
 }
 
-// countsErased says that messages which are still to be counted were erased meanwhile. The command then goes without evidence.
-func (m *Machine) countsErased(c *counting) bool {
-	return c.done < m.chat.ErasedThrough(c.Conversation)
-}
-
 // counted takes the rows of a step.
 func (m *Machine) counted(w *waiting, rows []row.Row) {
 	c := &w.lookup.count
-	if m.countsErased(c) {
-		w.lookup = lookup{}
-		return
-	}
 	rows = slices.Concat(rows, c.atHand)
 	if err := c.take(rows); err != nil {
 		m.stop("count messages of conversation %d after %d: %v; verify the store", c.Conversation, c.done, err)
 	}
-	if w.lookup.fetch = 0; !c.open() {
+	if !c.open() {
 		m.charge(&person{who: who{uid: c.author}}, writing, c.cost) // the account's commands wait for it
 	}
 }

@@ -293,7 +293,7 @@ func (m *Machine) installed(now time.Duration, snap *Snapshot, saved Saved, out 
 	m.files.installed()
 	m.erasure.installed()
 	m.feeds.closeAll(m, Resume, out)
-	m.fetches.restart(m, out)
+	m.restartReads()
 	m.notifier.installed()
 	m.door.installed(m, snap.Mark.Term, out)
 	m.installedSnapshot(snap, out)

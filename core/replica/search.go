@@ -162,12 +162,10 @@ func (m *Machine) storeNow() {
 }
 
 func (m *Machine) matched(in Matched, out *Output) {
-	i := slices.IndexFunc(m.fetches.out, func(f fetch) bool { return f.id == in.ID })
-	if i < 0 { // the rows were replaced meanwhile
+	if _, waits := m.readerOf(in.ID).(*fetch); !waits { // the rows were replaced meanwhile
 		return
 	}
-	f := m.fetches.out[i]
-	m.fetches.out = slices.Delete(m.fetches.out, i, i+1)
+	f := m.fetches.remove(in.ID)
 	m.charge(&m.turns.people[f.place], reading, in.Took)
 	switch {
 	case f.call == nil: // who asked has gone
@@ -190,7 +188,7 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	r, found := *f.reply, *f.reply.Found
 	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
 	if code != chat.OK {
-		m.await(f.call) // and is refused as any read
+		f.overtaken(m, 0) // and is refused as any read
 		return
 	}
 	for _, stored := range slices.Backward(rows) {
