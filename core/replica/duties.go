@@ -3,78 +3,11 @@ package replica
 import "time"
 
 // A duty is work that no single input asks for: it becomes possible or due as the state and the time move on.
-type duty struct {
-	// do runs at the end of every Step, so it must be quick if there is nothing to do.
-	do func(m *Machine, now time.Duration, out *Output)
-	// deadline says when do has work even if no input comes. It changes nothing. It is nil if only an input brings work.
-	deadline func(m *Machine) time.Duration
-}
-
-// duties lists them in the order in which they run. A comment gives the reason where a duty depends on its place.
-// Any other order also changes the order of outputs, which input logs record.
-var duties = [...]duty{
-	// These three admit the commands, queries and feeds that propose and takeTurns then serve in the same Step.
-	{(*Machine).retryReads, (*Machine).readDeadline},
-	{(*Machine).retryCalls, func(m *Machine) time.Duration { return m.door.deadline() }},
-	{(*Machine).retryAttaches, func(m *Machine) time.Duration { return m.feeds.deadline(m) }},
-
-	{(*Machine).lead, (*Machine).leadDeadline},
-	{(*Machine).raise, (*Machine).raiseDeadline},
-	{(*Machine).handOver, (*Machine).handOverDeadline},
-	{(*Machine).yield, (*Machine).yieldDeadline},
-	{(*Machine).tellPresence, (*Machine).presenceDeadline},
-	{(*Machine).moveSnapshots, (*Machine).courierDeadline},
-	{(*Machine).refill, (*Machine).refillDeadline},
-	{(*Machine).bearLog, nil},
-	{(*Machine).repeatDigests, (*Machine).digestDeadline},
-	{(*Machine).release, (*Machine).releaseDeadline},
-	{(*Machine).punctuate, (*Machine).punctuateDeadline}, // after release, which may ask for a comparison
-	{(*Machine).scrub, (*Machine).scrubDeadline},
-	{ // before the next two: it clears its deadline, and they set it again for those who still wait
-		func(m *Machine, _ time.Duration, _ *Output) { m.resumeShares() },
-		func(m *Machine) time.Duration { return m.shares.deadline() },
-	},
-	{(*Machine).propose, nil},
-	{(*Machine).takeTurns, (*Machine).turnDeadline}, // before files, operations and relays, whose queries it hands to them
-	{
-		func(m *Machine, now time.Duration, out *Output) { m.files.tend(m, now, out) },
-		func(m *Machine) time.Duration { return m.files.deadline(m) },
-	},
-	{
-		func(m *Machine, now time.Duration, out *Output) { m.notifier.tend(m, now, out) },
-		func(m *Machine) time.Duration { return m.notifier.deadline(m) },
-	},
-	{
-		func(m *Machine, _ time.Duration, out *Output) { m.erasure.expire(m, out) },
-		func(m *Machine) time.Duration { return m.erasure.expireDeadline(m) },
-	},
-	{
-		func(m *Machine, _ time.Duration, out *Output) { m.erasure.sweep(m, out) },
-		func(m *Machine) time.Duration { return m.erasure.sweepDeadline(m) },
-	},
-	{(*Machine).forwardOperations, (*Machine).operationDeadline},
-	{
-		func(m *Machine, _ time.Duration, out *Output) { m.relays.tend(m, out) },
-		func(m *Machine) time.Duration { return m.relays.deadline() },
-	},
-	{func(m *Machine, _ time.Duration, out *Output) { m.tickChanges(out) }, (*Machine).changeDeadline},
-
-	{(*Machine).sealForCut, nil}, // before compact, which must see the batch
-	{(*Machine).compact, nil},
-	{(*Machine).dropRotten, nil},
-	{func(m *Machine, _ time.Duration, out *Output) { m.dropUnwanted(out) }, nil},
-	{ // after moveSnapshots and dropUnwanted, which let go of snapshots that would hold it up
-		func(m *Machine, _ time.Duration, out *Output) { m.erasure.purge(m, out) },
-		func(m *Machine) time.Duration { return m.erasure.purgeDeadline(m) },
-	},
-	{(*Machine).save, (*Machine).saveDeadline}, // last, because it writes what the others have proposed and compacted
-}
 
 // settle does what has become possible or due, whatever came in.
 func (m *Machine) settle(now time.Duration, out *Output) {
-	for i := range duties {
-		duties[i].do(m, now, out)
-	}
+	w := dutyWalk{m: m, now: now, out: out}
+	w.duties()
 	out.Idle = m.idle()
 	if m.fatal != "" {
 		out.Fatal = m.fatal
@@ -86,14 +19,93 @@ func (m *Machine) Deadline() time.Duration {
 	if m.mending != nil {
 		return m.mending.deadline(m)
 	}
-	d := m.raft.Deadline()
-	for i := range duties {
-		if deadline := duties[i].deadline; deadline != nil {
-			d = min(d, deadline(m))
-		}
-	}
-	return d
+	w := dutyWalk{m: m, earliest: m.raft.Deadline()}
+	w.duties()
+	return w.earliest
 }
+
+// duties lists them in the order in which they run. A comment gives the reason where a duty depends on its place.
+// Any other order may also change the order of outputs, which input logs record.
+//
+// The list is a function and not a slice, so that the compiler can inline its rows: see BenchmarkIdleStep.
+func (w *dutyWalk) duties() {
+	// These three admit the commands, queries and feeds that propose and takeTurns then serve in the same Step.
+	w.duty((*Machine).retryReads, (*Machine).readDeadline)
+	w.duty((*Machine).retryCalls, func(m *Machine) time.Duration { return m.door.deadline() })
+	w.duty((*Machine).retryAttaches, func(m *Machine) time.Duration { return m.feeds.deadline(m) })
+
+	w.duty((*Machine).lead, (*Machine).leadDeadline)
+	w.duty((*Machine).raise, (*Machine).raiseDeadline)
+	w.duty((*Machine).handOver, (*Machine).handOverDeadline)
+	w.duty((*Machine).yield, (*Machine).yieldDeadline)
+	w.duty((*Machine).tellPresence, (*Machine).presenceDeadline)
+	w.duty((*Machine).moveSnapshots, (*Machine).courierDeadline)
+	w.duty((*Machine).refill, (*Machine).refillDeadline)
+	w.duty((*Machine).bearLog, noDeadline)
+	w.duty((*Machine).repeatDigests, (*Machine).digestDeadline)
+	w.duty((*Machine).release, (*Machine).releaseDeadline)
+	w.duty((*Machine).punctuate, (*Machine).punctuateDeadline) // after release, which may ask for a comparison
+	w.duty((*Machine).scrub, (*Machine).scrubDeadline)
+	w.duty( // before the next two: it clears its deadline, and they set it again for those who still wait
+		func(m *Machine, _ time.Duration, _ *Output) { m.resumeShares() },
+		func(m *Machine) time.Duration { return m.shares.deadline() },
+	)
+	w.duty((*Machine).propose, noDeadline)
+	w.duty((*Machine).takeTurns, (*Machine).turnDeadline) // before files, operations and relays, whose queries it hands to them
+	w.duty(
+		func(m *Machine, now time.Duration, out *Output) { m.files.tend(m, now, out) },
+		func(m *Machine) time.Duration { return m.files.deadline(m) },
+	)
+	w.duty(
+		func(m *Machine, now time.Duration, out *Output) { m.notifier.tend(m, now, out) },
+		func(m *Machine) time.Duration { return m.notifier.deadline(m) },
+	)
+	w.duty(
+		func(m *Machine, _ time.Duration, out *Output) { m.erasure.expire(m, out) },
+		func(m *Machine) time.Duration { return m.erasure.expireDeadline(m) },
+	)
+	w.duty(
+		func(m *Machine, _ time.Duration, out *Output) { m.erasure.sweep(m, out) },
+		func(m *Machine) time.Duration { return m.erasure.sweepDeadline(m) },
+	)
+	w.duty((*Machine).forwardOperations, (*Machine).operationDeadline)
+	w.duty(
+		func(m *Machine, _ time.Duration, out *Output) { m.relays.tend(m, out) },
+		func(m *Machine) time.Duration { return m.relays.deadline() },
+	)
+	w.duty(func(m *Machine, _ time.Duration, out *Output) { m.tickChanges(out) }, (*Machine).changeDeadline)
+
+	w.duty((*Machine).sealForCut, noDeadline) // before compact, which must see the batch
+	w.duty((*Machine).compact, noDeadline)
+	w.duty((*Machine).dropRotten, noDeadline)
+	w.duty(func(m *Machine, _ time.Duration, out *Output) { m.dropUnwanted(out) }, noDeadline)
+	w.duty( // after moveSnapshots and dropUnwanted, which let go of snapshots that would hold it up
+		func(m *Machine, _ time.Duration, out *Output) { m.erasure.purge(m, out) },
+		func(m *Machine) time.Duration { return m.erasure.purgeDeadline(m) },
+	)
+	w.duty((*Machine).save, (*Machine).saveDeadline) // last, because it writes what the others have proposed and compacted
+}
+
+// dutyWalk is one pass over the duties.
+type dutyWalk struct {
+	m        *Machine
+	now      time.Duration
+	out      *Output       // nil: the pass does nothing, and only finds …
+	earliest time.Duration // … the first deadline
+}
+
+// duty is one row of the list. do runs at the end of every Step, so it must be quick if there is nothing to do. deadline says when
+// do has work even if no input comes, and changes nothing.
+func (w *dutyWalk) duty(do func(*Machine, time.Duration, *Output), deadline func(*Machine) time.Duration) {
+	if w.out != nil {
+		do(w.m, w.now, w.out)
+	} else {
+		w.earliest = min(w.earliest, deadline(w.m))
+	}
+}
+
+// noDeadline is for a duty that gets work only from an input, or from another duty.
+func noDeadline(*Machine) time.Duration { return never }
 
 // never is a deadline that does not come.
 const never = time.Duration(1<<63 - 1)

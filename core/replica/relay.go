@@ -84,6 +84,9 @@ func (rs *relays) add(m *Machine, c *Call, r Relay) {
 
 // tend gives up those that cannot be answered here, and sends those that are due to the leader.
 func (rs *relays) tend(m *Machine, out *Output) {
+	if len(rs.waiting) == 0 {
+		return
+	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
 		over := m.now >= w.until || m.resigning || m.unfit() || m.comparing.split
 		if over {
