@@ -1,30 +1,139 @@
-// Package replica is one server: raft, the session table, the chat and the feeds joined to a machine
-// with one door. It is the only room in which they meet.
+// Package replica is one server. It joins raft, the session table, the chat and the feeds to one state machine.
 //
-// Read input.go first: it lists everything that can happen to a replica and everything it can ask
-// for. Then apply.go, where the log becomes state. query.go lists what may be read.
+// Step decides, and never waits. Whatever needs the disk, the clock, a password hash or the network is asked for in Output, and
+// comes back as an input. The shell may carry out all of an Output at once and in any order, because the machine produces what depends
+// on a save only after its Stored.
 //
-// # The rules of the room
+// The rest of this comment is a map of the package. The first parts are methods of Machine, and may use each other's state. The last
+// four own theirs. The package storagetest has the tests that every store must pass.
 //
-// Step decides, and never waits: what needs the disk, the clock, a password hash or the network is
-// asked for in Output and comes back as an input. All of an Output may be done at once and in any
-// order, because whatever depends on a save comes into being only when its Stored comes in.
+// # The machine
 //
-// One Save is out at a time (save.go). Raft's part goes first and at once; the row changes of applied
-// entries can be computed again from the log, so they wait for company: 4,096 entries or half
-// a second. Until they are stored the overlay holds the cold ones, and answers to a Fetch are merged
-// with it, so that a read never waits for a sync.
+//   - input.go: all that can happen to a replica, and all that it can ask for. Read it first.
+//   - machine.go, config.go: the state, New and Step.
+//   - duties.go: the work at the end of each Step, with its deadlines.
+//   - consensus.go, cluster_time.go: raft's outputs, messages from peers, and compaction.
+//   - entry.go, apply.go: the bytes of an entry, and how the log becomes state.
+//   - status.go, check.go: what shells and checkers see.
 //
-// A call passes the door in stages (door.go, password.go): does this server lead, is the device known,
-// is the password right? Only then it is proposed. Nothing is refused for what the state says before a read
-// index has shown that the state is the present one.
+// # Commands
 //
-// Feeds are numbers to the hub (core/feed); here they become events with their messages, from rows
-// when a subscription is behind and live when it is not (feeds.go). What devices have acknowledged
-// travels to the leader and into the log as Heard (presence.go).
+// A command is admitted in stages: does this server lead, is the device known, is the password right? Then it is proposed.
+// Nothing is refused for what the state says before a read index has shown that the state is the present one.
 //
-// A peer that needs entries that are compacted away gets a snapshot (snapshot.go: the bytes). The courier
-// moves it in pieces from the stage of one store to that of another; no machine ever holds it.
+//   - door.go, callers.go: admission, and who waits for which entry.
+//   - password.go, guess.go, reset.go, rate.go: passwords, and the limits on guesses and floods.
+//   - evidence.go, own_count.go: what the leader reads from the store for a command.
+//   - operator.go: the commands of operators.
 //
-// storagetest holds what a store must do, as tests that every store passes.
+// # Queries
+//
+//   - query.go: the list of queries.
+//   - read.go, stale.go: read indexes, and reads without one.
+//   - turns.go, share.go, crowd.go: fair shares of the store, of the server's time and of its connections.
+//   - fetch.go, edits.go, activity.go: the steps that fetch messages with their edits and activities.
+//   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
+//   - rooms.go, people.go, invites.go, admin_lists.go: queries that are answered from memory.
+//
+// # Feeds
+//
+//   - feeds.go, load.go: the numbers of core/feed become events with their messages, live or from rows.
+//   - presence.go: how the acknowledgements of devices reach the log.
+//   - typing.go: who is writing.
+//   - older_client.go: what a client gets for an event that it does not know.
+//
+// # The store
+//
+// One Save is out at a time. Raft's part goes at once. Rows can be computed again from the log, so they gather for 4,096 entries
+// or half a second. Until then the overlay holds the cold ones, so a read never waits for a sync.
+//
+//   - storage.go, catalogue.go: the contract of a store, and its tables.
+//   - save.go, overlay.go: writing.
+//   - store_read.go: the only way to read rows while the state moves on.
+//   - space.go, stop.go, ending.go: a disk that fills up or fails.
+//
+// # Snapshots
+//
+// A snapshot moves in pieces from one store to another. No machine ever holds it.
+//
+//   - snapshot.go, held.go: its bytes.
+//   - courier.go, arriving.go: sending and receiving.
+//
+// # Damage and rollbacks
+//
+//   - digests.go, scrub.go: finding wrong rows.
+//   - quarantine.go, mend.go, aside.go, sound.go: repairing the rows and the log.
+//   - witness.go, rollback.go: noticing that one server, or all, were put back to an older copy.
+//
+// # Members and versions
+//
+//   - members.go, change.go: changes of members.
+//   - levels.go: feature levels.
+//   - resign.go: handing over before a stop.
+//
+// # Parts that own their state
+//
+// Each part below keeps its state in one field of Machine, and adds no method to Machine. Other files use only its entry points and its
+// exported names. A part may call the methods of Machine. Of the fields, it uses the common ones and those that its section names.
+// TestReplicaPartsOwnTheirState reads these lists, and compares them with the code.
+//
+// Common: applied, cfg, chat, now, outcome, rout.
+//
+// # Files
+//
+// The bytes of files never pass through the log. file-safety.md has the protocol.
+//
+//   - files.go, files_input.go: the copies on this disk, and the jobs that the shell is doing.
+//   - files_calls.go: uploads and downloads.
+//   - files_pull.go: fetching what the rows name and this disk lacks. That is replication, repair, joining and restore.
+//   - files_reports.go: who holds what. The leader commits "stored" by that, and changes of voters wait for it.
+//   - files_remove.go: the only place that deletes.
+//   - files_bucket.go: moving files to a bucket, and comparing it with the rows.
+//
+// State: files.
+//
+// Entry points: tend, deadline, applied, installed, deposed, status, clone, summary, started, hear, jobDone, spaceMeasured,
+// reported, proposeReservation, reservationApplied, delaysChange, hasOrphans, addOrphansTo.
+//
+// Uses: aside, comparing, raft, resigning, role, room.
+//
+// # Notifications
+//
+//   - notify.go, notify_input.go: what the leader sends to push services, and when.
+//   - notify_content.go: what a notification says.
+//   - notify_services.go: what each service has answered.
+//   - notify_calls.go: the queries of clients.
+//
+// State: notifier.
+//
+// Entry points: tend, deadline, applied, installed, deposed, status, clone, summary, reader, done, clockRead, keepSpare,
+// offerPushKey, leadConfirmed, leadUnconfirmed.
+//
+// Uses: door, feeds.
+//
+// # Erasure
+//
+//   - erase.go: the state of the next three.
+//   - erase_expire.go: the leader finds the messages that are too old.
+//   - erase_sweep.go: the leader deletes erased rows in small steps.
+//   - purge.go: each replica removes what is left in its log and its files.
+//   - erase_queries.go: previews, and the list of what was erased.
+//
+// State: erasure.
+//
+// Entry points: expire, expireDeadline, sweep, sweepDeadline, purge, purgeDeadline, purged, applied, installed, status, summary,
+// readers, survey, previewFetched.
+//
+// Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, store, turns.
+//
+// # Relayed posts
+//
+//   - relay.go: commands that come from no device go to the leader until they are applied.
+//   - hooks.go, import.go: the posts of programs, and the messages of an import.
+//
+// State: relays.
+//
+// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied.
+//
+// Uses: comparing, date, door, raft, resigning, role, room, store.
 package replica
