@@ -65,7 +65,7 @@ const (
 
 // HasNotifications says that servers get a key for Web Push, and that there are push services.
 func (p *Plan) HasNotifications() bool {
-	return slices.ContainsFunc(p.Ops, func(o Op) bool { return o.Kind == DoSubscribe || o.Kind == DoAlert })
+	return p.AllRules || slices.ContainsFunc(p.Ops, func(o Op) bool { return o.Kind == DoSubscribe || o.Kind == DoAlert })
 }
 
 // HasRooms says that some operation is about rooms.

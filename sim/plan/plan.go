@@ -47,6 +47,8 @@ type Plan struct {
 	Prefer bool `json:"prefer,omitempty"` // the winner of an election hands over to a lower voter, as in production
 	Newest bool `json:"newest,omitempty"` // the cluster is founded with the newest feature level, as in production
 	Team   bool `json:"team,omitempty"`   // it is founded with a minimum for passwords and a schedule of backups
+
+	AllRules bool `json:"all_rules,omitempty"` // a crowd also gives the commands that it otherwise leaves to clients
 }
 
 // planFormat is raised when an older plan would mean something else.

@@ -10,8 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Imports, by core/chat/rules/imports.md. The model has the refusals that an importer can meet while people chat, and not those of a command
-// whose fields do not fit together.
+// Imports, by core/chat/rules/imports.md. The model leaves out the sizes of sources, marks and reactions, and accounts that never were.
 
 // CustomEmoji is the one that workspaces have. People can give it only where somebody has.
 const CustomEmoji = ":party:"
@@ -28,6 +27,7 @@ type origin struct {
 	Source   string // empty: it was not imported
 	partners [2]chat.UID
 	marks    []string // of the imported messages
+	threads  []uint64 // the roots of those that may get more replies
 	finished uint64   // by this entry
 }
 
@@ -64,7 +64,7 @@ func (m *Model) importedAs(source string) *Account {
 // Imported finds the last conversation that was begun for a source, or gives nil.
 func (m *Model) Imported(source string) *Conversation {
 	for _, v := range slices.Backward(m.conversations) {
-		if v.Source == source {
+		if v.Source == source && source != "" {
 			return v
 		}
 	}
@@ -96,11 +96,15 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 	}
 	a := m.Named(c.Name, Now)
 	switch {
+	case c.Source == "":
+		return refusal(chat.BadImport)
 	case c.Existing != 0 && a.uid() != c.Existing:
 		return refusal(chat.NoSuchUser)
 	case c.Existing != 0:
 		m.observer.Met(coverage.AccountTied)
 		m.want.action = "gave " + a.Name + " the history of"
+	case !isName(c.Name):
+		return refusal(chat.BadName)
 	case c.Role == chat.AsDeleted:
 		a = m.addAuthor(c.Name)
 	case c.Role == chat.AsLabel:
@@ -130,7 +134,15 @@ func (m *Model) addImported(c chat.ImportAccount) *Account {
 
 func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 	v := m.Imported(c.Source)
-	if v == nil || v.Deleted(Now) {
+	switch {
+	case v != nil && !v.Deleted(Now):
+	case c.Source == "":
+		return refusal(chat.BadImport)
+	case !m.mayBeRoom(c.Name):
+		return refusal(chat.BadName)
+	case c.Pair[0] != 0 && slices.ContainsFunc(c.Pair[:], m.isLabel):
+		return refusal(chat.NoSuchUser)
+	default:
 		v = m.openRoom(c.Name, c.Private || c.Pair[0] != 0)
 		v.Source, v.partners = c.Source, c.Pair
 		m.archive(v)
@@ -138,10 +150,15 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 	return chat.Result{Conversation: v.ID}
 }
 
+// isLabel says that an account only stands over the messages of a program, and so can be no member.
+func (m *Model) isLabel(uid chat.UID) bool {
+	return m.Account(uid).IsProgram() && m.Account(uid).neverLived()
+}
+
 // importMessage takes core's word that a sweep is under way. The importer has a deadline, so that is no excuse for ever.
 func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome) chat.Code {
 	v, author := m.Conversation(c.Conversation), cmp.Or(m.Account(c.Author), &Account{})
-	if author.Erased(Now) {
+	if author.Erased(Now) || c.Body == "" {
 		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
 	}
 	ids := c.Files.List()
@@ -155,13 +172,21 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		return chat.NotAllowed
 	case c.Seq != v.Last()+1, got.Result.Code == chat.Retry:
 		return chat.Retry
-	case len(c.Body) > m.settings.maxBody:
-		return chat.TooLarge
+	case c.Root != 0 && (c.OpensThread || c.Notice || c.Quote != 0), v.partners[0] != 0 && c.Notice:
+		return chat.BadImport
+	case v.partners[0] != 0 && !slices.Contains(v.partners[:], c.Author):
+		return chat.NotMember
+	case c.Root != 0 && !slices.Contains(v.threads, c.Root), c.Quote >= c.Seq:
+		return chat.NoSuchMessage
+	case c.Body != "" && m.refuseBody(c.Body) != chat.OK:
+		return m.refuseBody(c.Body)
 	case slices.ContainsFunc(ids, func(id chat.FileID) bool { return !m.File(id).MayName(nil) }):
 		return chat.NoSuchFile
 	}
 	m.observer.Met(coverage.MessageImported)
 	m.at.Date, v.marks = c.Date, append(v.marks, c.Mark)
+	v.threads = slices.DeleteFunc(v.threads, func(root uint64) bool { return c.EndsThread && root == c.Root })
+	v.threads = append(v.threads, when(c.OpensThread, []uint64{c.Seq})...)
 	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: max(c.Root, c.Quote), Placement: c.Placement})
 	msg := m.want.message
 	m.want.unheard, m.want.changed = true, nil
@@ -201,7 +226,7 @@ func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage
 	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
 	for _, r := range c.Reactions {
 		for _, uid := range r.By {
-			if by := m.Account(uid); !by.Erased(Now) {
+			if by := m.Account(uid); !by.Erased(Now) && !slices.Contains(own.reactions, reaction{plainEmoji(r.Emoji), by}) {
 				own.emoji = append(own.emoji, when(len(own.reactors(r.Emoji)) == 0, []string{r.Emoji})...)
 				own.reactions = append(own.reactions, reaction{plainEmoji(r.Emoji), by})
 			}
@@ -255,6 +280,10 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 		return refusal(chat.NoSuchRoom)
 	case !v.Importing(Now):
 		return r
+	case slices.ContainsFunc(c.Members, m.isLabel):
+		return refusal(chat.NoSuchUser)
+	case c.Name != "" && !m.mayBeRoom(c.Name):
+		return refusal(chat.BadName)
 	case c.Name != "":
 		r = m.finishRoom(v, people, c)
 	case v.Last() == 0:

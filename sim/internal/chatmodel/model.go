@@ -311,6 +311,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.storePost(e, c, got.Result)
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport:
 		return m.importCommand(e, c, got)
+	case chat.RecordExport:
+		m.want.action = "exported "
 	case chat.EndDevices:
 		return m.endDevices(by, d, c)
 	case chat.CreateReset:

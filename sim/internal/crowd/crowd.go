@@ -32,6 +32,8 @@ type Cluster interface {
 	CatchUp(erase func())
 	// Leap moves cluster time on.
 	Leap(time.Duration)
+	// SubscriptionAt makes a valid subscription whose endpoint has a path.
+	SubscriptionAt(path string) chat.Subscribe
 	// Over says that the world has failed.
 	Over() bool
 }
@@ -65,17 +67,22 @@ type crowd struct {
 	untoldConversation []func()
 	erasing            bool // it also tries the rules of erasure
 	untoldErasure      []func()
+	all                bool // it also makes furtherMoves
 }
 
 // Interests are the rules on which a crowd spends most of its commands.
 type Interests struct {
 	Conversation bool // core/chat/rules/conversations.md
 	Erasure      bool // core/chat/rules/erasure.md
+	All          bool // also the features of furtherMoves
 }
 
 // Run lets a crowd give about so many commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
-	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure, erasing: in.Erasure, feeds: map[string]*feed{}}
+	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
+	if c.all = in.All; c.all {
+		c.require(pick(c, chat.Rooms, chat.NewestLevel, chat.NewestLevel))
+	}
 	c.gather()
 	upgradeAt := commands - c.upTo(400)
 	for c.left > 0 && !cluster.Over() {
@@ -84,6 +91,9 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		switch {
 		case c.left < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
+		case c.all && model.Level() == chat.NewestLevel && !c.oneIn(4):
+			pick(c, c.furtherMoves()...)(c.somebody())
+			c.mingle(4)
 		case c.erases() && c.oneIn(3):
 			c.tellErasureStory()
 		case c.converses() && c.oneIn(2):
@@ -100,6 +110,27 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	}
 	cluster.Settle()
 	c.restartAndLook()
+}
+
+// furtherMoves lists what only a crowd with Interests.All does. Each move takes the name of a person. A new command gets its move
+// here, so that generated plans keep their traces.
+func (c *crowd) furtherMoves() []func(name string) {
+	return []func(string){
+		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
+		c.changeSubscription, c.chooseNotifications, c.answerAlert,
+		c.useHook, c.useBot,
+		c.importAccounts, c.importConversation, c.importConversation,
+	}
+}
+
+// require asks for a feature level. A leader raises the level once a second at most, and until then refuses at once what needs it. With
+// one server no time passes meanwhile, so a crowd that does not wait may spend all its commands on refusals.
+func (c *crowd) require(level uint8) {
+	c.order(Order{Query: replica.Require{Level: level}})
+	c.commit()
+	for waits := 0; c.all && c.model.Level() < level && waits < 100; waits++ {
+		c.cluster.Wait(func() bool { return c.model.Level() >= level })
+	}
 }
 
 // operate gives a command of an operator, with the orders that have gathered.

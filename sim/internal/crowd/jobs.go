@@ -106,8 +106,7 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 			level = chat.Teams - 1
 		}
 		if c.upTo = cluster.Begin(j.name); model.Level() < level {
-			c.order(Order{Query: replica.Require{Level: level}})
-			c.commit()
+			c.require(level)
 			cluster.Wait(func() bool { return model.Level() == level })
 		}
 		c.run(&j)

@@ -44,7 +44,7 @@ func (w *World) RunCrowd(commands int) {
 		s.start()
 	}
 	crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
-		crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure()})
+		crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(), All: w.Plan.AllRules})
 	if w.Plan.HasErasure() && w.failure == nil { // a server with rows from a snapshot deletes no files until enough others confirm these
 		for _, s := range w.standing() {
 			s.start()
@@ -126,6 +126,13 @@ func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.
 	if c.r.UpTo(4) == 0 { // it hashes the whole state
 		w.Checks.AllFlushed()
 	}
+	if w.Plan.AllRules && !c.Over() {
+		w.model().CompareState(w.Checks.Ledger.Chat)
+	}
+}
+
+func (c *crowdCluster) SubscriptionAt(path string) chat.Subscribe {
+	return c.w.Subscription(PushHosts()[0], path)
 }
 
 func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input) {

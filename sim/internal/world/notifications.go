@@ -72,7 +72,7 @@ func NotificationFaults() Feature {
 		faults[i].Spec.ByHand, faults[i].Spec.Mixed = true, true
 	}
 	return Feature{Name: "notification faults", Mix: addNotificationFaults, Faults: faults,
-		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.on }, Run: (*World).drillNotifications}}
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.push.on && !w.Plan.AllRules }, Run: (*World).drillNotifications}}
 }
 
 func notificationFaultTypes() []FaultType {

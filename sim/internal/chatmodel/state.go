@@ -1,0 +1,43 @@
+package chatmodel
+
+import (
+	"cmp"
+
+	"parley/core/chat"
+)
+
+// CompareState demands that a state at the newest position gives each account its summaries and its alerts. An answer shows a wrong
+// count only if somebody asks in time, and a notification a wrong alert only if that is the newest.
+func (m *Model) CompareState(s *chat.State) {
+	for _, a := range filter(m.accounts, func(a *Account) bool { return len(a.Devices) > 0 }) {
+		if diff := cmp.Or(m.summariesDifference(s, a), m.alertsDifference(s, a)); diff != nil {
+			m.broken(ofAnswers, "the state has something else for an account than it should", "after", m.entryText(m.at.Index),
+				"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
+			return
+		}
+	}
+}
+
+func (m *Model) summariesDifference(s *chat.State, a *Account) *difference {
+	for _, v := range m.conversations {
+		var want chat.Summary
+		if v.readableBy(a, Now) {
+			want = m.summary(v, a, Now)
+		}
+		if got, _ := s.Find(a.UID, chat.Where{ID: v.ID}); got != want {
+			return differ(got, want, m.summaryText)
+		}
+	}
+	return nil
+}
+
+func (m *Model) alertsDifference(s *chat.State, a *Account) *difference {
+	var got, want []uint64
+	for _, alert := range s.Alerts(a.UID) {
+		got = append(got, alert.Message)
+	}
+	for _, alert := range a.WaitingAlerts() {
+		want = append(want, alert.Index)
+	}
+	return listsDiffer(got, want, func(index *uint64) string { return "an alert for entry " + m.entryText(*index) })
+}

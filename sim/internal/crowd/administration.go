@@ -1,0 +1,128 @@
+package crowd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// The commands of devices, reset links, limits, moderation and rooms without an owner, and the lists of administrators.
+
+// administer adds a command to the round: of an operator, of an administrator, or of a person who may be neither.
+func (c *crowd) administer(name string, cmd chat.Command) {
+	if c.oneIn(3) {
+		c.operate(cmd)
+	} else {
+		c.do(pick(c, name, c.administrator(), c.administrator()), cmd)
+	}
+}
+
+// endDevices aims at any device of the person or of somebody else.
+func (c *crowd) endDevices(name string) {
+	whose := pick(c, name, c.whom(), c.whom())
+	c.login(whose, true)
+	c.commit()
+	cmd := chat.EndDevices{Name: pick(c, whose, whose, ""), All: c.oneIn(3)}
+	if a := c.account(whose); a != nil && len(a.Devices) > 0 {
+		cmd.Device = pick(c, a.Devices...).ID
+	}
+	c.ask(name, replica.ListDevices{Name: cmd.Name})
+	c.do(c.somebody(), cmd)
+	c.administer(name, cmd)
+}
+
+// resetPassword makes a link. Something may end it before it is tried.
+func (c *crowd) resetPassword(name string) {
+	const week = 7 * 24 * time.Hour
+	whose, code := pick(c, c.whom(), c.whom(), c.anyAccount().Name), chatmodel.HashOf(c.next())
+	c.administer(name, chat.CreateReset{Name: whose, Hash: code, LifeNs: int64(pick(c, time.Hour, time.Hour, week, week+1, 1, 0))})
+	for range 2 {
+		if c.commit(); c.oneIn(3) {
+			c.manage(pick(c, whose, c.names[0]))
+		}
+		id := c.stranger()
+		c.order(Order{Device: id, Command: chat.UseReset{Name: whose, Token: TokenOf(id), Label: pick(c, "", c.label())}, Invite: code})
+	}
+}
+
+// manageRoom has an operator manage a room, which its owner may just have left.
+func (c *crowd) manageRoom(name string) {
+	if v := c.conversation(name, c.oneIn(12)); v != nil {
+		c.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
+		c.operate(chat.ManageRoom{Room: v.ID, Owner: pick(c, "", c.memberOf(v), c.memberOf(v), c.whom())})
+	}
+}
+
+// manageAccount changes what somebody may do, and reads the lists that show it.
+func (c *crowd) manageAccount(name string) {
+	whose := pick(c, c.whom(), c.anyAccount().Name)
+	if c.oneIn(4) {
+		c.operate(chat.SetPassword{Name: whose, Hash: fmt.Sprint("0$", c.next())})
+	} else if c.oneIn(2) {
+		c.do(c.administrator(), chat.ResetPassword{Name: whose})
+	}
+	c.administer(name, pick[chat.Command](c, chat.Suspend{Name: whose}, chat.Resume{Name: whose}, chat.SetRole{Name: whose, Admin: c.oneIn(2)},
+		c.newInvite(), chat.RevokeInvite{Hash: c.someInvite()}))
+	c.ask(pick(c, name, c.names[0]), replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListSettings{})
+}
+
+// eraseUser mostly names an account that must be refused.
+func (c *crowd) eraseUser(name string) {
+	if admin, a := c.account(c.administrator()), c.anyAccount(); c.erases() && admin != nil {
+		c.do(admin.Name, chat.EraseUser{Name: admin.Name, UID: admin.UID})
+		c.administer(name, chat.EraseUser{Name: pick(c, a.Name, c.whom(), "nobody"), UID: a.UID})
+	}
+}
+
+// moderate has people react to a message that was removed, and to one whose author they block.
+func (c *crowd) moderate(string) {
+	author, reader := c.two()
+	in := chat.Where{Name: chat.General}
+	seq := c.say(author, in.Name, 1)
+	c.do(reader, chat.ReportMessage{In: in, Seq: seq, Reason: pick(c, "rude", "a\nb", strings.Repeat("r", 501))})
+	remove := chat.RemoveMessage{In: in, Seq: seq}
+	c.do(c.administrator(), pick[chat.Command](c, remove, chat.DismissReport{In: in, Seq: seq}), remove)
+	c.do(reader, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.ReportMessage{In: in, Seq: seq})
+	in, seq = chat.Where{Name: pick(c, author, author, "nobody")}, c.say(author, reader, 1)
+	c.do(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.Unblock{Name: author})
+}
+
+// reachLimits sets some limits of rooms in turn to what somebody has, or one more, who then invites and creates.
+func (c *crowd) reachLimits(string) {
+	order := slices.Concat(c.names, c.names)[c.upTo(len(c.names)):]
+	name, owner, guest := order[0], order[1], order[2]
+	v, own := c.newRoom(owner, c.oneIn(2), name), c.newRoom(name, false, guest)
+	if v == nil || own == nil || c.account(name) == nil || c.account(guest) == nil {
+		return
+	}
+	change := func(op chat.RoomOp, user string) chat.Command {
+		return chat.ChangeRoom{Op: op, Room: chat.Where{ID: v.ID}, User: user}
+	}
+	for _, owns := range []bool{true, c.oneIn(4)} { // max-added-room spares owners
+		c.do(owner, chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{ID: v.ID}, User: name, Owner: owns})
+	}
+	c.do(name, change(chat.InviteMember, c.model.Accounts()[0].Name)) // a fourth person
+	c.set("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
+	for range 4 {
+		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-added", "max-added-person", "max-added-room", "max-members",
+			"cluster-rooms", "cluster-memberships")
+		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
+		c.do(name, change(chat.InviteMember, guest))
+		c.newRoom(name, false)
+		c.do(guest, change(chat.LeaveRoom, ""))
+		c.set(limit, "1000")
+	}
+}
+
+// anyAccount is mostly that of one of the people. Otherwise it may be deleted, imported or a program's.
+func (c *crowd) anyAccount() *chatmodel.Account {
+	if a := c.account(c.somebody()); a != nil && !c.oneIn(3) {
+		return a
+	}
+	return pick(c, c.model.Accounts()...)
+}

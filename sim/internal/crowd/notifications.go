@@ -1,0 +1,47 @@
+package crowd
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The commands of core/chat/rules/notifications.md. All other moves then make and end alerts.
+
+// changeSubscription draws from few endpoints, so that devices take them from each other.
+func (c *crowd) changeSubscription(name string) {
+	c.do(name, chat.AskPushKey{})
+	c.commit()
+	for _, name := range c.names {
+		c.do(name, c.cluster.SubscriptionAt(fmt.Sprint("s", c.upTo(16))))
+	}
+	bad := c.cluster.SubscriptionAt("bad")
+	*pick(c, &bad.Endpoint, &bad.PublicKey, &bad.Auth, &bad.ServerKey, &bad.Page) = "wrong"
+	c.do(name, pick[chat.Command](c, bad, chat.Unsubscribe{}))
+}
+
+func (c *crowd) chooseNotifications(name string) {
+	n := quietMorning(pick(c, "UTC", "Asia/Kathmandu", "no zone"))
+	n.HideText, n.PausedUntil = c.oneIn(2), pick[int64](c, 0, 0, -1, chat.PausedForEver)
+	v := c.conversation(name, c.oneIn(3))
+	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n}, chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})
+	c.say(c.memberOf(v), c.address(name, v), 2)
+	c.ask(name, replica.ShowNotify{})
+}
+
+// answerAlert has a message that waits for the person be read, changed or answered.
+func (c *crowd) answerAlert(name string) {
+	a := c.account(name)
+	if a == nil || len(a.WaitingAlerts()) == 0 {
+		return
+	}
+	alert := pick(c, a.WaitingAlerts()...)
+	in := chat.Where{ID: alert.Conversation}
+	if author := c.model.Account(alert.Author); author != nil && c.oneIn(3) {
+		c.do(author.Name, pick[chat.Command](c, c.edit(in, alert.Seq), chat.Unsend{In: in, Seq: alert.Seq}))
+		return
+	}
+	c.do(name, pick[chat.Command](c, chat.MarkRead{In: in, Seq: alert.Seq}, chat.MarkThread{In: in, Root: alert.ReplyTo, Seq: alert.Seq},
+		chat.Follow{In: in, Seq: alert.ReplyTo, Stop: c.oneIn(2)}))
+}

@@ -1,0 +1,77 @@
+package crowd
+
+import (
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// The commands of webhooks and bots.
+
+// newToken is seldom none, or one that a program has or had.
+func (c *crowd) newToken() chat.InviteHash {
+	if c.oneIn(4) {
+		return pick(c, c.recentToken(), c.recentToken(), chat.InviteHash{})
+	}
+	return chatmodel.HashOf(c.next())
+}
+
+func (c *crowd) recentToken() chat.InviteHash {
+	if tokens := c.model.Tokens(); len(tokens) > 0 {
+		return pick(c, tokens[max(0, len(tokens)-3):]...)
+	}
+	return chatmodel.HashOf(1)
+}
+
+// postTwice ends the round with two posts. They draw from few keys, so some are repeats.
+func (c *crowd) postTwice(token chat.InviteHash) {
+	for range 2 {
+		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))}, To: pick(c, c.whom(), chat.General, c.roomName()),
+			Body: pick(c, c.text(), c.text(), c.text(), "")}})
+	}
+	c.commit()
+}
+
+// useHook makes a webhook, which posts before and after something happens to it, its room or its maker.
+func (c *crowd) useHook(name string) {
+	v, token := c.conversation(name, c.oneIn(12)), c.newToken()
+	if c.oneIn(2) {
+		v = c.newRoom(name, c.oneIn(2), c.somebody())
+	}
+	in := c.where(name, v)
+	for range 2 {
+		c.do(name, chat.CreateHook{Room: in, Name: pick(c, "alerts", c.somebody(), c.oddName("")), Hash: token})
+	}
+	c.commit()
+	c.postTwice(token)
+	c.ask(pick(c, name, c.somebody()), replica.ListHooks{Room: in}, replica.ListHooks{})
+	switch hook, maker := c.model.Holder(token, chatmodel.Now), c.account(name); {
+	case hook == nil || maker == nil:
+		c.do(name, chat.RevokeHook{ID: c.anyAccount().UID})
+	case c.oneIn(2):
+		c.do(c.somebody(), chat.RevokeHook{ID: hook.Account.UID})
+		c.do(name, chat.RevokeHook{ID: hook.Account.UID})
+	case c.oneIn(2):
+		c.do(name, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
+	default:
+		c.operate(chat.Suspend{Name: name})
+		c.postTwice(token)
+		c.operate(pick[chat.Command](c, chat.Resume{Name: name}, chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
+	}
+	c.postTwice(token)
+}
+
+// useBot makes a bot, which posts and does what people do. Then its token changes.
+func (c *crowd) useBot(name string) {
+	bot := pick(c, "robo", "robo", "tin")
+	c.administer(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.oddName("")), Hash: c.newToken()})
+	c.commit()
+	c.login(bot, true)
+	if c.commit(); c.device(bot) != nil {
+		c.do(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
+		c.move(bot)
+	}
+	c.postTwice(c.recentToken())
+	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"), Hash: pick(c, c.newToken(), c.recentToken())})
+	c.postTwice(c.recentToken())
+}

@@ -1,0 +1,149 @@
+package sim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs; 0: a few")
+
+// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure.
+func rulesPlan(seed uint64) Plan {
+	p := Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond), Knobs: plan.PlainKnobs(),
+		Network: plan.PlainNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
+	if seed%2 == 1 {
+		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
+	}
+	for id := range uint64(10) {
+		p.Ops = append(p.Ops, plan.Op{ID: id + 1, Kind: "crowd"})
+	}
+	return p
+}
+
+// Each command of a crowd does to core/chat what it does to the model. Every command succeeds somewhere, and every listed refusal,
+// limit and situation is met. With -v it says how often.
+func TestRules(t *testing.T) {
+	tier.Again(t, "sweeps")
+	t.Parallel()
+	met, left := map[string]int{}, cmp.Or(*ruleWorlds, tier.Size[uint64](16, 200))
+	for seed := range left {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			w := Options{}.newWorld(rulesPlan(seed))
+			w.Live()
+			r := w.Result()
+			judge(t, fmt.Sprintf("-run 'TestRules/^%d$' -rule-worlds=%d", seed, seed+1), &r)
+			if t.Logf("%d entries", r.Stats.Committed); r.Stats.Committed < 1000 && r.Failure == nil {
+				t.Error("servers have refused a third of the crowd's commands before the log")
+			}
+			countMet(met, w.Checks.Ledger.Model, &r)
+			left--
+		})
+	}
+	if left == 0 && *ruleWorlds == 0 && !t.Failed() {
+		wantMet(t, met)
+	}
+}
+
+func outcomeName(command string, code chat.Code) string {
+	return command + " " + cmp.Or(string(code), "succeeds")
+}
+
+func eventName(kind chat.EventKind) string { return fmt.Sprint("an event of kind ", kind) }
+
+// countMet adds the outcomes, limits, events and marks of a world.
+func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
+	for index := range r.Stats.Committed {
+		cmd, result := m.Decided(index + 1)
+		for cmd != nil {
+			met[outcomeName(reflect.TypeOf(cmd).Name(), result.Code)]++
+			by, _ := cmd.(chat.ByOperator)
+			cmd = by.Command
+		}
+		if limit, _, ok := strings.Cut(result.Label, "="); ok {
+			met[limit]++
+		}
+	}
+	for _, a := range m.Accounts() {
+		for n := range a.Length(chatmodel.Now) {
+			met[eventName(m.Event(a.UID, n+1).Kind)]++
+		}
+	}
+	for mark, n := range r.Stats.Marks {
+		met[string(mark)] += n
+	}
+}
+
+// beyondTheCrowd are the commands that need uploads, a certificate authority, a restore or months. Other worlds have those.
+var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFiles DropFile SetPhoto SetBucket
+	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore CloseIdle`)
+
+// wantedRefusals are those that the crowd must meet, by command.
+var wantedRefusals = map[string][]chat.Code{
+	"Send":          {chat.NoSuchUser, chat.BadGroup, chat.Blocked, chat.Empty, chat.NoSuchMessage, chat.IsReply, chat.QueueFull},
+	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent},
+	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
+	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
+	"React":         {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji, chat.TooManyReactions, chat.Unsent},
+	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
+	"Follow":        {chat.NoSuchMessage, chat.IsReply},
+	"MarkThread":    {chat.NoSuchMessage, chat.IsReply},
+	"SetProfile":    {chat.TooLarge, chat.BadText},
+	"EndDevices":    {chat.NotAdmin, chat.NoSuchUser},
+	"CreateReset":   {chat.NoPasswords, chat.BadReset},
+	"Subscribe":     {chat.BadSubscription},
+	"RemoveMessage": {chat.NoSuchRoom, chat.NoSuchMessage, chat.NotAllowed, chat.Unsent},
+	"ReportMessage": {chat.NoSuchMessage, chat.Yourself, chat.Unsent, chat.BadText, chat.TooLarge},
+	"DismissReport": {chat.NotAdmin, chat.NoSuchReport},
+	"DeleteRoom":    {chat.NotAdmin, chat.NoSuchRoom, chat.NotConfirmed},
+	"EraseUser":     {chat.NotAdmin, chat.NoSuchUser, chat.Yourself},
+	"SetRetention":  {chat.NotAdmin, chat.NoSuchRoom, chat.BadRetention},
+	"CreateHook":    {chat.NoSuchRoom, chat.NotAllowed, chat.BadName, chat.BadToken},
+	"RevokeHook":    {chat.NoSuchHook},
+	"CreateBot":     {chat.NotAdmin, chat.NameTaken},
+	"SetBotToken":   {chat.NoSuchUser, chat.NotBot, chat.BadToken},
+	"Post":          {chat.NoSuchHook, chat.Suspended, chat.NoSuchRoom, chat.Empty},
+	"ImportAccount": {chat.BadImport, chat.BadName, chat.NameTaken, chat.NoSuchUser},
+	"BeginImport":   {chat.BadName},
+	"ImportMessage": {chat.NoSuchRoom, chat.NotAllowed, chat.NotMember, chat.NoSuchMessage},
+	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
+}
+
+func wantMet(t *testing.T, met map[string]int) {
+	wanted := strings.Fields(`daily-bytes max-rooms max-created max-joined max-added max-added-person max-added-room max-members
+		cluster-rooms cluster-memberships`)
+	for _, cmd := range chat.Commands() {
+		name := reflect.TypeOf(cmd).Name()
+		if !slices.Contains(beyondTheCrowd, name) {
+			wanted = append(wanted, outcomeName(name, chat.OK))
+		}
+		for _, code := range wantedRefusals[name] {
+			wanted = append(wanted, outcomeName(name, code))
+		}
+	}
+	for kind := chat.MessageEvent; kind.Level() != 0; kind++ {
+		if kind != chat.ErasedEvent { // no feed stores it
+			wanted = append(wanted, eventName(kind))
+		}
+	}
+	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotLoggedIn,
+		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
+		wanted = append(wanted, string(mark))
+	}
+	for _, what := range wanted {
+		if t.Logf("%6d times: %s", met[what], what); met[what] == 0 {
+			t.Errorf("no world has met this: %s. Add a move to sim/internal/crowd that leads there", what)
+		}
+	}
+}
