@@ -1,19 +1,3 @@
-// Package chat decides who may do what to which account, message and feed.
-//
-// A State is the hot part of the chat: accounts, devices, leases, conversation counters and feed
-// counters. Apply takes it from one entry of the log to the next and says what came of it: a result,
-// changes to cold rows (messages and feeds, which it writes and never reads), events, endings. Apply
-// is total and pure: the same entries give the same state, the same results and the same rows on
-// every replica, whatever its clock, and nothing a client sends makes it fail.
-//
-// Hot state changes in memory at once; Flush tells afterwards which hot rows differ, so that a row
-// that changed a hundred times in a batch is written once.
-//
-// command.go lists the commands, and tables.go the kinds of stored state. Each command stands with its bytes and rules in the file of
-// its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room,
-// room_clean, room_configure, group, edit, unread, reaction, pin, replies, people, file, bucket, warning, notify_settings,
-// web_push, subscription, remove, report, room_delete, retention, erase_account (see erase.go), bot, hook, post (see program.go), import,
-// export. read and view say what may be asked.
 package chat
 
 import "parley/core/row"
