@@ -111,3 +111,16 @@ func TestGuestRoles(t *testing.T) {
 	w.operate(SetRole{Name: "gil", Admin: true})
 	equal(t, "guest after a promotion", w.s.Whoami(dev("gil")).Guest, false)
 }
+
+// A command whose message the leader has not found is to be given again. No quick world has such a leader.
+func TestCommandWithoutItsMessageIsRetried(t *testing.T) {
+	w := withFiles(t)
+	w.operated(SetRole{Name: "ada", Admin: true}, OK)
+	w.send("bob", General, "hi")
+	for _, cmd := range []Command{
+		React{general, 1, "👍", false}, Pin{general, 1, false}, Follow{general, 1, false}, MarkThread{general, 1, 1}, inThread(General, 1),
+		Edit{general, 1, "ho"}, RemoveMessage{general, 1}, ReportMessage{general, 1, ""},
+	} {
+		equal(t, cmd.info().Name, w.try(dev("ada"), cmd, Evidence{}).Code, Retry)
+	}
+}

@@ -43,3 +43,18 @@ func TestEditBehindTheUpgradeBeginsAWalk(t *testing.T) {
 		equal(t, "a walk after the "+InfoOf(cmd).Name, walking, true)
 	}
 }
+
+// A walk goes on where its last piece has ended, and begins the next conversation at its first message.
+func TestWalkReadsEachMessageOnce(t *testing.T) {
+	w := withFiles(t)
+	for range 3 {
+		w.send("bob", General, "hi")
+		w.send("bob", "ada", "hi")
+	}
+	w.must(dev("bob"), DeleteAccount{Erase: true})
+	var p Piece
+	for _, want := range [][2]uint64{{1, 2}, {3, 3}, {1, 2}, {3, 3}, {}} {
+		p = w.s.NextPiece(p, 2)
+		equal(t, "the next piece", [2]uint64{p.From, p.To}, want)
+	}
+}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"parley/core/row"
 )
 
 // operated applies a command of an operator, or of the leader, that is to have this code.
@@ -37,15 +35,7 @@ func (w *world) importing(begin BeginImport, messages ...ImportMessage) Conversa
 // exportedText is a conversation as an export gets it.
 func (w *world) exportedText(id ConversationID) string {
 	w.t.Helper()
-	list, err := w.s.ReadMessages(id, 1, w.s.threadOf(id).last, func(ranges []row.Range) (rows []row.Row, _ error) {
-		for _, r := range ranges {
-			rows = append(rows, slices.DeleteFunc(w.store.rows(r.Table), func(stored row.Row) bool {
-				n := stored.Values[r.Table.Key-1].Int
-				return n < r.From || n > r.To || r.Table.Key == 2 && stored.Values[0].Int != r.Eq
-			})...)
-		}
-		return rows, nil
-	})
+	list, err := w.s.ReadMessages(id, 1, w.s.threadOf(id).last, w.store.sorted().fetch)
 	if err != nil {
 		w.t.Fatalf("%v", err)
 	}

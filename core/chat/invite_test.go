@@ -206,3 +206,19 @@ func TestInvitesOfOneAccountAreBounded(t *testing.T) {
 		w.must(dev("ada"), invite(maxInvitesEach+2))
 	}
 }
+
+// Invites and reset links expire by the time at which a server asks, without an entry. The simulator's model has no such clock.
+func TestCodesExpireByTheServersClock(t *testing.T) {
+	w := withFiles(t)
+	w.operated(CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: 11 * second}, OK)
+	w.operated(CreateReset{"cy", resetCode, 10 * second}, OK)
+	for later, want := range map[int64][]int64{0: {10 * second}, 10*second - 1: {1}, 10 * second: nil} {
+		var left []int64
+		for _, v := range w.s.Invites(w.at.Time + later) {
+			left = append(left, v.LeftNs)
+		}
+		if works := w.s.HasReset("cy", resetCode, w.at.Time+later); !slices.Equal(left, want) || works != (want != nil) {
+			t.Errorf("%d ns later, invites have %v left, want %v; the link works: %t", later, left, want, works)
+		}
+	}
+}

@@ -11,7 +11,10 @@ import (
 	"parley/core/row"
 )
 
-var general = Where{Name: General}
+var (
+	general = Where{Name: General}
+	people  = []string{"ada", "bob", "eve"}
+)
 
 // withRooms is a world of ada, bob and eve, with rooms in force.
 func withRooms(t failer, change ...func(*Settings)) *world {

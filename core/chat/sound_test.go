@@ -102,6 +102,31 @@ func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]Said) {
 	return w, said
 }
 
+// randomRoomCommand draws a command that has a fair chance; draw(n) is below n.
+func randomRoomCommand(s *State, draw func(n int) int) Command {
+	in := Where{Name: []string{"#a", "#A", "#b"}[draw(3)]}
+	if n := len(s.rooms.all) - 1; n > 0 && draw(6) == 0 { // all but #general
+		in.ID = s.rooms.all[1+draw(n)].thread.id
+	}
+	seq, user := uint64(0), []string{"ada", "bob", "eve", "nobody"}[draw(4)]
+	if r := s.room(in); r != nil {
+		seq = uint64(max(int(r.thread.last)+1-draw(5), 0))
+	}
+	switch draw(10) {
+	case 0, 1, 2:
+		return Send{To: in.Name, Body: "@" + user, ReplyTo: seq * bit(draw(4) == 0)}
+	case 3:
+		return Edit{In: in, Seq: seq, Body: "edited"}
+	case 4:
+		return Unsend{In: in, Seq: seq}
+	case 5:
+		return MarkRead{In: in, Seq: seq, Back: draw(2) == 0}
+	case 6:
+		return ChangeRoom{Op: InviteMember, Room: in, User: user}
+	}
+	return ChangeRoom{Op: RoomOp(1 + draw(8)), Room: in, User: user, Private: draw(2) == 0, Owner: draw(2) == 0}
+}
+
 func (st store) all() (list []row.Row) {
 	for _, t := range Tables() {
 		list = append(list, st.rows(t)...)

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -323,6 +324,50 @@ func (st store) hot() []row.Row {
 		}
 	}
 	return list
+}
+
+// sortedRows answers ranges as a store does.
+type sortedRows map[*row.Table][]row.Row
+
+func (st store) sorted() sortedRows {
+	rows := sortedRows{}
+	for _, r := range st {
+		rows[r.Table] = append(rows[r.Table], r)
+	}
+	for t, list := range rows {
+		sorted(t, list)
+	}
+	return rows
+}
+
+// read is for tables with two key columns.
+func (rows sortedRows) read(ranges ...row.Range) (all []row.Row) {
+	for _, r := range ranges {
+		list := slices.DeleteFunc(slices.Clone(rows[r.Table]), func(v row.Row) bool {
+			return v.Values[0].Int != r.Eq || v.Values[1].Int < r.From || v.Values[1].Int > r.To
+		})
+		if r.Desc {
+			slices.Reverse(list)
+		}
+		all = append(all, list[:min(cmp.Or(r.Limit, len(list)), len(list))]...)
+	}
+	return all
+}
+
+// fetch is read, also for messages.
+func (rows sortedRows) fetch(ranges []row.Range) (all []row.Row, _ error) {
+	for _, r := range ranges {
+		if r.Table != messageTable {
+			all = append(all, rows.read(r)...)
+			continue
+		}
+		for _, v := range rows[messageTable] {
+			if r.From <= v.Values[0].Int && v.Values[0].Int <= r.To {
+				all = append(all, v)
+			}
+		}
+	}
+	return all, nil
 }
 
 // reload writes what changed, and reads the whole state back from the rows.

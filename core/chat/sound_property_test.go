@@ -1,0 +1,134 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"testing"
+
+	"parley/core/row"
+	"parley/internal/tier"
+)
+
+// damaged gives the rows without some percent of them. Some tables are spared.
+func (g *generator) damaged(percent int, spared ...*row.Table) []row.Row {
+	g.flush()
+	return slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return g.draw(100) < percent && !slices.Contains(spared, r.Table) })
+}
+
+// salvaged gives a world of what Sound makes of the rows that are left, with the log or without.
+func (g *generator) salvaged(left []row.Row) (*generator, []Lost) {
+	rows, lost := Sound(Remains{Settings: g.s.Settings(), Applied: g.at.Index, Level: g.at.Level, Rows: left, Said: pick(g, g.said, g.said, nil)})
+	w := &world{t: g.t, s: New(Settings{}), at: g.at, store: store{}, every: 64}
+	for _, r := range stands(g.t, rows) {
+		w.put(row.Effect{Op: row.Insert, Row: r})
+	}
+	g.want("load", w.s.Load(w.store.hot()), nil)
+	return &generator{world: w, t: g.t, draw: g.draw, leader: testLeader{w: w, draw: g.draw}}, lost
+}
+
+// wantWholeBack demands that Sound changes nothing in a store without damage, but for some tables. It would give up unfinished
+// imports, and it always drops the cluster's retention.
+func (g *generator) wantWholeBack(but ...*row.Table) *generator {
+	for _, c := range g.s.imports.conversations {
+		g.operated(FinishImport{Conversation: c.id, Name: "#old", Archived: true}, OK)
+	}
+	if g.s.LastErasure() == 0 { // Sound then begins a walk for imported edits, which it cannot tell from others
+		but = append(but, erasureTable)
+	}
+	whole, lost := g.salvaged(g.damaged(0))
+	g.want("the losses are as expected", slices.Equal(lost, []Lost{{What: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
+	for _, rows := range []store{g.store, whole.store} {
+		for key, r := range rows {
+			if !slices.Contains(but, r.Table) {
+				g.want(key, whole.store[key].Values, g.store[key].Values)
+			}
+		}
+	}
+	g.want("the salvaged messages", whole.messages(), g.messages())
+	return whole
+}
+
+// A whole store comes back from Sound as it was. Of a damaged one, all threads, lists, alerts and activities can be read, and agree with
+// the messages.
+func TestSoundConversationsStand(t *testing.T) {
+	tier.Again(t, "sweeps")
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
+		g := newGenerator(t, seeded(200+seed), false)
+		g.steps(400)
+		for _, percent := range []int{0, 2, 10, 50, 90} {
+			left := g.damaged(percent)
+			salvaged, _ := g.salvaged(left)
+			salvaged.wantReadable(left)
+		}
+		g.wantWholeBack()
+	})
+}
+
+// The sweeps of a damaged store end, however far they were. Nothing erased comes back while the rows stand that say what is erased.
+func TestSoundKeepsErasures(t *testing.T) {
+	tier.Again(t, "sweeps")
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
+		g := newGenerator(t, seeded(300+seed), true)
+		for _, percent := range []int{50, 10, 2} {
+			g.steps(150)
+			salvaged, _ := g.salvaged(g.damaged(percent))
+			salvaged.leader.finish(func() {})
+
+			salvaged, _ = g.salvaged(g.damaged(percent, erasedTable, erasedAccountTable, editTable))
+			for _, r := range salvaged.store.rows(messageTable) {
+				msg, _ := MessageOf(r)
+				g.want(storeKey(r)+" is back", msg.Seq <= g.s.threadOf(msg.Conversation).erasedPart().swept, false)
+			}
+			salvaged.leader.finish(func() {})
+			salvaged.wantOnlyTextsOf(g.messages())
+
+			// Sound counts replies without those that are swept.
+			g.wantWholeBack(retentionTable, replyTable, runTable, activeTable).sweep(map[*row.Table]bool{})
+		}
+	})
+}
+
+// wantReadable reads a salvaged store as a replica does. Reactions and pins must be those of the rows that were left.
+func (g *generator) wantReadable(left []row.Row) {
+	rows, messages := g.store.sorted(), map[ConversationID][]Message{}
+	there := map[uint64]bool{}
+	for _, r := range rows[messageTable] {
+		msg, _ := MessageOf(r)
+		messages[msg.Conversation], there[msg.Index] = append(messages[msg.Conversation], msg), true
+	}
+	for _, r := range slices.Concat(rows[pinTable], rows[mentionTable], rows[followedTable]) {
+		_, entry := Listed(r)
+		g.want("the message of "+storeKey(r)+" is there", there[entry], true)
+	}
+	for _, r := range rows[alertTable] {
+		g.want("the message of "+storeKey(r)+" is there", there[uint64(r.Values[0].Int)], true)
+	}
+	for id, list := range messages {
+		slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.Seq, b.Seq) })
+		w, replies := Window{From: 1, To: uint64(len(list)), Limit: len(list)}, map[uint64][]uint64{}
+		var shown []uint64
+		for _, msg := range list {
+			if msg.Placement != InThread {
+				shown = append(shown, msg.Seq)
+			}
+			if msg.Placement != InConversation {
+				replies[msg.ReplyTo] = append(replies[msg.ReplyTo], msg.Index)
+			}
+		}
+		g.want("without replies", w.WithoutReplies(rows.read(w.RunRanges(id)...)), shown)
+		stored, _, err := ActivitiesOf(rows.read(ActivityRanges(id, 1, w.To)...))
+		g.want("error", err, nil)
+		for _, a := range stored {
+			got, err := RepliesOf(rows.read(ReplyRange(id, a.Seq, 1, w.To)))
+			g.want("replies", []any{got, err, a.activity.replies, a.Message}, []any{replies[a.Seq], nil, uint64(len(got)), list[a.Seq-1].Index})
+			delete(replies, a.Seq)
+		}
+		g.want("threads without an activity", len(replies), 0)
+	}
+	for _, r := range left {
+		if was, err := activityOf(r); err == nil && messages[was.Conversation] != nil {
+			now, err := activityOf(g.store[storeKey(r)])
+			g.want(storeKey(r), []any{err, now.activity.reactions, now.activity.pinnedBy}, []any{nil, was.activity.reactions, was.activity.pinnedBy})
+		}
+	}
+}
