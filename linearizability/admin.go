@@ -25,12 +25,16 @@ const (
 	AdminDropFile = "drop-file" // any account removes an upload of its own. The specification knows files only as lines in a body
 )
 
+// AdminOther is the kind of any command that changes neither the order of messages nor who may read them. To is the command's name.
+// The specification knows only that it needs a device that is open and not fenced, and that it uses up a number.
+const AdminOther = "other"
+
 var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
 	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke, AdminEndDevice, AdminEndDevices, AdminResetLink, AdminManageRoom,
 	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe,
 	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
 	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
-	AdminImportNotice, AdminImportFinish, AdminImportArchived}
+	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -67,7 +71,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return outcome{}
 	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:
 		return sp.cleanRooms(s, st)
-	case AdminInvite, AdminRevoke, AdminProfile, AdminDropFile, AdminNotify, AdminUnsubscribe:
+	case AdminInvite, AdminRevoke, AdminProfile, AdminDropFile, AdminNotify, AdminUnsubscribe, AdminOther:
 		return outcome{}
 	case AdminInviteGuest:
 		next := s.settings
@@ -140,6 +144,8 @@ func (o *operation) adminDeed() string {
 		return "makes an invite for guests"
 	case AdminMakeGuest:
 		return "makes " + o.userName() + " a guest"
+	case AdminOther:
+		return "gives the command " + quoted(o.text())
 	case AdminProfile:
 		return "changes the profile"
 	case AdminDropFile:

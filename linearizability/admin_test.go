@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -89,4 +90,19 @@ func TestEndedDevicesAndResetLinks(t *testing.T) {
 	if r := checkFile(t, multi(), annAndBob+shown); r.Verdict <= Unknown {
 		t.Errorf("the feed of an ended device goes on: %v", r)
 	}
+}
+
+// A command that the judge knows only by name needs an open device that is not fenced. Any other refusal of it is believed.
+func TestOtherCommands(t *testing.T) {
+	calls := "" // a history cannot pass if many of its calls are refused for reasons outside the specification
+	for i := range 20 {
+		calls += fmt.Sprintf("d1 admin other - = @%d;", 13+i)
+	}
+	judgeAnswers(t, [][3]string{
+		{"d2 admin other -", "=", "! E_FENCED"},
+		{"d3 login! bob = 12 2 0 @13; d2 admin other -", "! E_FENCED", "="},
+		{"d2 logout = @13; d2 admin other -", "! E_NO_SESSION", "="},
+		{calls + "d2 admin other -", "! E_NOT_MEMBER", "! E_NO_SESSION"},
+		{calls + "d2 admin other -", "! E_NAME_TAKEN", "! E_FENCED"},
+	})
 }

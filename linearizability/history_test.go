@@ -3,6 +3,7 @@ package linearizability
 import (
 	"bytes"
 	"os"
+	"reflect"
 	"testing"
 )
 
@@ -28,5 +29,25 @@ func TestRoundTrip(t *testing.T) {
 	}
 	if got.String() != string(want) {
 		t.Errorf("got\n%s\nwant\n%s", &got, want)
+	}
+}
+
+// Each field of an event and of a row has a name in the file. Otherwise only histories in memory would have it.
+func TestEveryFieldHasAName(t *testing.T) {
+	var e Event
+	var r Row
+	named := map[uintptr]bool{}
+	for _, c := range codeOf {
+		named[reflect.ValueOf(c.in(&e)).Pointer()] = true
+	}
+	for _, f := range rowShape {
+		named[reflect.ValueOf(f.at(&r)).Pointer()] = true
+	}
+	for _, of := range []any{&e, &r} {
+		for field, v := range reflect.ValueOf(of).Elem().Fields() {
+			if !named[v.Addr().Pointer()] {
+				t.Errorf("shape.go lacks the field %s of %T", field.Name, of)
+			}
+		}
 	}
 }

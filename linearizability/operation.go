@@ -150,11 +150,14 @@ func (o *operation) changesNothing() bool {
 // onlyCounts says that o uses up its number and renews a lease, and changes nothing else that a history shows.
 func (o *operation) onlyCounts() bool {
 	return o.op == opVoid || o.op == opPasswd && !o.CloseOthers || o.aboutInvites() || o.aboutNotifications() ||
-		o.adminKind() == AdminProfile || o.adminKind() == AdminDropFile
+		o.isKind(AdminProfile, AdminDropFile, AdminOther)
 }
 
 // outside says that o was refused for a reason that the specification lacks.
 func (o *operation) outside() bool {
+	if o.isKind(AdminOther) {
+		return o.ans.refused && o.ans.Code != codeNoSession && o.ans.Code != codeFenced
+	}
 	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() && !o.modelsProgram() &&
 		(o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
 }

@@ -37,6 +37,7 @@ func (ev *evidence) missing() string {
 	unknown := func(uid uint64) bool { return !unsure && uid != 0 && ev.signupOf[uid] == nil && strange(uid) }
 	for _, o := range ev.ops {
 		switch {
+		case o.isKind(AdminOther) && o.outside():
 		case (o.code() == codeNameTaken && o.op != opRoom && !o.finishesImport() || o.code() == codeElsewhere) && !made[fold(o.userName())] && strange(0):
 			return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
 		case o.ok() && !opened[o.device], inTable(o.code()) && o.code() != codeNoSession && !begun[o.device] && strange(0):
