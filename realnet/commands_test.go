@@ -21,7 +21,6 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/realnettest"
@@ -49,9 +48,7 @@ func TestEveryCommand(t *testing.T) {
 				return
 			}
 			wantWire(t, cmd)
-			if transcribe.Command(cmd).Op == "" {
-				t.Error("histories have no word for it: add it to linearizability/transcribe, and teach the judge")
-			}
+			wantJudged(t, cmd)
 		})
 	}
 	for _, q := range clientQueries() {
@@ -61,6 +58,7 @@ func TestEveryCommand(t *testing.T) {
 		t.Run("is decided by a real server", wantDecided)
 		t.Run("keeps its bytes", wantGolden)
 	}
+	t.Run("has its places", wantPlaces)
 }
 
 // released are the commands and queries of version 0.2. Its servers cannot read any other.

@@ -101,7 +101,6 @@ func (s *Session) Stopped(ctx context.Context) error {
 
 // IsReadMark reports whether a line of the outbox only notes what was read. Nobody is told what becomes of it.
 func IsReadMark(line client.PendingLine) bool {
-	_, inThread := line.Command.(chat.MarkThread)
-	c, ok := line.Command.(chat.MarkRead)
-	return inThread || ok && !c.Back
+	c, _ := line.Command.(chat.MarkRead)
+	return chat.InfoOf(line.Command).Background && !c.Back
 }

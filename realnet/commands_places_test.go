@@ -1,0 +1,145 @@
+package realnet_test
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
+	"parley/realnet/wire"
+)
+
+// The parts of TestEveryCommand about the code that no call to a server runs: the judge, workloads and programs.
+
+// wantPlaces demands that each command, field, event and code is named where the recipe says. That finds a forgotten place. Whether the
+// code there is right is for the tests of that place.
+func wantPlaces(t *testing.T) {
+	ofClients := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromClients) })
+	ofOperators := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromOperators) })
+	signIns := commandsWith(func(i chat.Info) bool { return i.FirstContact })
+	var events, codes []string
+	for kind := chat.MessageEvent; kind.Level() != 0; kind++ {
+		events = append(events, strings.TrimPrefix(wire.EventKind(kind).String(), "EVENT_KIND_"))
+	}
+	for _, m := range regexp.MustCompile(`Code += "(E_\w+)"`).FindAllStringSubmatch(sourceIn(t, "core/chat"), -1) {
+		codes = append(codes, m[1])
+	}
+	for _, place := range []struct {
+		names       []string
+		paths, form string
+		leftOut     string
+	}{
+		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
+		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Resume ResetPassword Set CleanRooms
+			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe CreateBot SetBotToken`},
+		{ofClients, "cmd/parley realnet/trust", "chat.%s{", `Void AskPushKey Subscribe Unsubscribe`},
+		{ofClients, "realnet/web/page", " %s: ", ``},
+		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{", `SetPassword SetDomain BeginOrder UpdateOrder`},
+		{signIns, "realnet/web/frames.go", "Get%s()", ``},
+		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
+		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},
+		{fieldsOf[replica.Reply](), "realnet/wire/wire_test.go", "%s:", `Conn Long Check File Survey`},
+		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/turns.go core/replica/admin_lists.go", "r.%s != nil", `Identity Invites Notify File Survey Preview`},
+		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
+		{fieldsOf[chat.Message](), "cmd/parley/internal/event", ".%s", `Index Time Date Chain Program`},
+		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER`},
+		{codes, "realnet/web/page", "%s", `E_ORDER_NOT_DUE E_ORDER_ENDED E_BAD_DOMAIN E_NO_DOMAIN E_BAD_FILE E_QUOTA E_BAD_IMPORT E_DEVICE_IN_USE
+			E_NOT_BLOCKED E_BAD_INVITE`},
+	} {
+		source := strings.ToLower(sourceIn(t, place.paths))
+		for _, name := range place.names {
+			text := fmt.Sprintf(place.form, name)
+			if !strings.Contains(source, strings.ToLower(text)) && !slices.Contains(strings.Fields(place.leftOut), name) {
+				t.Errorf("%s has no %q: add it there, or to leftOut in this test", place.paths, text)
+			}
+		}
+	}
+}
+
+func commandsWith(has func(chat.Info) bool) (names []string) {
+	for _, cmd := range chat.Commands() {
+		if has(chat.InfoOf(cmd)) {
+			names = append(names, typeName(cmd))
+		}
+	}
+	return names
+}
+
+// fieldsOf names the exported fields of a struct: those of some kinds, or all.
+func fieldsOf[T any](kinds ...reflect.Kind) (names []string) {
+	for field := range reflect.TypeFor[T]().Fields() {
+		if field.IsExported() && (kinds == nil || slices.Contains(kinds, field.Type.Kind())) {
+			names = append(names, field.Name)
+		}
+	}
+	return names
+}
+
+// sourceIn reads some files of the module, and the code below some directories without its tests.
+func sourceIn(t *testing.T, paths string) string {
+	var source strings.Builder
+	module := os.DirFS("..")
+	for root := range strings.FieldsSeq(paths) {
+		err := fs.WalkDir(module, root, func(path string, _ fs.DirEntry, err error) error {
+			if ext := filepath.Ext(path); err != nil || ext != ".go" && ext != ".js" || path != root && strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := fs.ReadFile(module, path)
+			source.Write(text)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return source.String()
+}
+
+// unjudged are the commands and fields whose examples may lose a value without a change to their line in a history.
+var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe RevokeInvite
+	Signup.Token Signup.Label Login.Token Login.Label UseReset.Token UseReset.Label Send.ToUID Send.Files ChangeRoom.User ChangeRoom.Owner
+	CreateInvite.Hash CreateInvite.Uses CreateInvite.LifeNs CreateInvite.Admin SetRole.Guest EndDevices.Device CreateReset.Hash
+	CreateReset.LifeNs SetNotifyLevel.Level ReportMessage.Reason SetRetention.Seconds`)
+
+// wantJudged demands that a history has a word for a command and for its fields, and that the judge reads these as they were written.
+func wantJudged(t *testing.T, cmd chat.Command) {
+	call := transcribe.Command(cmd)
+	if call.Op == "" {
+		t.Error("histories have no word for it: add it to linearizability/transcribe")
+		return
+	}
+	for field := range reflect.TypeOf(cmd).Fields() {
+		less, name := reflect.New(reflect.TypeOf(cmd)).Elem(), typeName(cmd)+"."+field.Name
+		less.Set(reflect.ValueOf(cmd))
+		less.FieldByIndex(field.Index).SetZero()
+		excused := call.Kind == lin.AdminOther || slices.Contains(unjudged, name) || slices.Contains(unjudged, typeName(cmd))
+		if !excused && cmp.Equal(call, transcribe.Command(less.Interface().(chat.Command))) {
+			t.Errorf("histories lack %s: add it to linearizability/transcribe, or to unjudged in this test", name)
+		}
+	}
+	call.E, call.ID, call.P, call.T, call.Dev, call.Dseq = lin.Inv, 1, 1, 1, "d1", 1
+	meta := lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Rules: lin.Rules{Login: lin.LoginMulti, Expiry: lin.ExpiryNever}}
+	written, file := lin.History{Meta: meta, Events: []lin.Event{call}}, new(bytes.Buffer)
+	written.End(2)
+	if err := written.Write(file); err != nil {
+		t.Fatal(err)
+	}
+	if read, err := lin.Read(file); err != nil {
+		t.Errorf("the judge cannot read it: %v", err)
+	} else if diff := cmp.Diff(written.Events, slices.Collect(read.All()), cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("linearizability/shape.go or pack.go leaves out a field (-written +read):\n%s", diff)
+	}
+}
