@@ -58,3 +58,17 @@ func TestWalkReadsEachMessageOnce(t *testing.T) {
 		equal(t, "the next piece", [2]uint64{p.From, p.To}, want)
 	}
 }
+
+// An import can bring a third account's reaction into a direct conversation. The walk for that account must find it there.
+func TestWalkFindsImportedReactionOfAThird(t *testing.T) {
+	w := withFiles(t)
+	ada, cy := w.uid("ada"), w.uid("cy")
+	id := w.importing(BeginImport{Source: "D1", Name: "#dm", Pair: [2]UID{ada, w.uid("bob")}},
+		ImportMessage{Author: ada, Body: "hi", Reactions: []ImportedReaction{{"👍", []UID{cy}}}})
+	w.operated(FinishImport{Conversation: id}, OK)
+	w.operated(EraseUser{"cy", cy}, OK)
+	(&testLeader{w: w, draw: seeded(1)}).finish(func() {})
+	stored, err := activityOf(w.store.rows(activityTable)[0])
+	equal(t, "error", err, nil)
+	equal(t, "stored reactions", len(stored.activity.reactions), 0)
+}
