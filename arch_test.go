@@ -93,7 +93,7 @@ var rooms = []room{
 	{name: "sim/internal/report", ours: ofSim("describe tape check result shrink"), std: simStd, tests: inSim("world simtest")},
 	{name: "sim", ours: ofSim("timing coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
-		tests: "sim/internal/crowd sim/internal/describe realnet/wire google.golang.org/protobuf " + rapid},
+		tests: "sim/internal/chatmodel sim/internal/crowd sim/internal/describe realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session " + goja},
@@ -145,7 +145,7 @@ var rooms = []room{
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
 		machines + " core/successor realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
-		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
+		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
