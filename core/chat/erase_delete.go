@@ -101,7 +101,7 @@ func (DeleteErased) decode(r *reader) Command {
 
 func (c DeleteErased) apply(s *State, x execution) {
 	t := s.threadOf(c.Conversation)
-	if t == nil || c.From != t.erasedPart().swept+1 || c.To < c.From-1 || c.To > t.erasedPart().through {
+	if t == nil || t.erased == nil || c.From != t.erased.swept+1 || c.To < c.From-1 || c.To > t.erased.through {
 		return
 	}
 	for _, k := range c.Rows {

@@ -41,6 +41,20 @@ func FuzzApply(f *testing.F) {
 	})
 }
 
+// Each of the leader's commands, with fields that no leader would write, leaves a state that loads again.
+func TestAnyCommandOfTheLeader(t *testing.T) {
+	for seed := range uint64(8) {
+		g := newGenerator(t, seeded(seed), true)
+		g.steps(80)
+		for _, cmd := range commands {
+			if _, wraps := cmd.(ByOperator); cmd.info().From == FromLeader && !wraps {
+				g.give(DeviceID{}, g.filled(cmd))
+				g.reload()
+			}
+		}
+	}
+}
+
 // step lets one of a few devices, or the leader, give a command. Some come with times and evidence
 // that no leader would write.
 func (w *world) step(who, kind, x, y byte) {
