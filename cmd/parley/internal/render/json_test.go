@@ -11,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/crosscheck"
 	lin "parley/linearizability"
 	"parley/realnet/client"
 )
@@ -34,6 +35,7 @@ func TestJSONGolden(t *testing.T) {
 	reply.ReplyTo, reply.Quote, reply.Edited = 2, &event.Quote{From: "ada", Body: "ready?"}, true
 	unsent.Kind, unsent.Edited, notice.Notice = event.KindEdit, true, true
 	promoted.Kind, promoted.Change = event.KindMembership, chat.OwnerEvent
+	counts := crosscheck.Counts{Checked: 7, Unknown: 2, Steps: 30, Sends: 5, SendsChecked: 4, Pages: 3, PagesChecked: 1}
 
 	var out bytes.Buffer
 	for _, v := range []any{
@@ -54,6 +56,8 @@ func TestJSONGolden(t *testing.T) {
 			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13, Text: "a read ends too early"}}}},
 		DemoJSON{1, "demo", "failover", "n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0, nil},
 		EventObject(&reply), EventObject(&unsent), EventObject(&notice), EventObject(&promoted), RoomObject(opsRoom), MemberJSON{1, "member", "#ops", "ada", 1, "owner"},
+		PorcupineJSON{1, "porcupine", "h.jsonl", crosscheck.Report{Verdict: lin.Illegal, Findings: []lin.Finding{}, Counts: counts}},
+		DemoJSON{1, "demo", "history", "linearizable", 0, 9, &counts},
 	} {
 		if err := PrintJSON(&out, v); err != nil {
 			t.Fatal(err)
