@@ -31,9 +31,11 @@ const (
 	// Teams: limits for each account, invites that can be revoked, stretches of the log, threads, reactions, pins, groups, profiles
 	// and guests, files, erasure, and rooms with longer names that can be renamed, reopened and shared.
 	Teams uint8 = 7
+	// Upkeep: what a team needs over the years. docs/operating/upgrades.md has the list.
+	Upkeep uint8 = 8
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Teams
+	NewestLevel = Upkeep
 )
 
 // LevelOf is the level that a command needs: see Info.Level.

@@ -81,7 +81,8 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 		case result.Code == chat.Retry:
 			return Reply{Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, true
 		}
-		return postReply(m, result, stored, m.outcome.Message == nil), true
+		overtaken := w.Post.Body != c.Body && m.knowsUpkeep() // by another text with its key
+		return postReply(m, result, stored, m.outcome.Message == nil || overtaken), true
 	})
 }
 

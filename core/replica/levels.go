@@ -67,6 +67,9 @@ func (m *Machine) modern() bool { return m.levels.known != nil }
 // programs, which must give what they gave then.
 func (m *Machine) knowsTeams() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Teams }
 
+// knowsUpkeep is the same for level Upkeep.
+func (m *Machine) knowsUpkeep() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Upkeep }
+
 // mayOpen refuses data of a later version, before anything is done with it.
 func (m *Machine) mayOpen(rec *Recovered) error {
 	level := chat.StoredLevel(rec.Hot)

@@ -113,6 +113,11 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
 		return "calls a post new that was stored before it came"
 	}
+	if cmd, _ := m.Decided(pos); !r.Replayed && k.facts[a.Server.ID].levels.knows >= chat.Upkeep {
+		if c, _ := cmd.(chat.Post); !isCutFrom(c.Body, q.Body) {
+			return "calls a post new that is stored with another text"
+		}
+	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
 	return ""
 }

@@ -81,7 +81,7 @@ type Interests struct {
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
 	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	if c.all = in.All; c.all {
-		c.require(pick(c, chat.Rooms, chat.NewestLevel, chat.NewestLevel))
+		c.require(pick(c, chat.Rooms, chat.Teams, chat.NewestLevel))
 	}
 	c.gather()
 	upgradeAt := commands - c.upTo(400)
@@ -91,7 +91,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		switch {
 		case c.left < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
-		case c.all && model.Level() == chat.NewestLevel && !c.oneIn(4):
+		case c.all && model.Level() >= chat.Teams && !c.oneIn(4):
 			pick(c, c.furtherMoves()...)(c.somebody())
 			c.mingle(4)
 		case c.erases() && c.oneIn(3):

@@ -159,7 +159,7 @@ func (w *World) joinOlder(f plan.Fault) {
 	w.request(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		older := join
-		older.Level -= 1 + uint8(f.Arg%3)
+		older.Level -= 1 + uint8(f.Arg%3) + uint8(f.ID%2)
 		w.After(0, "change", f.ID, func() {
 			if lead := w.leader(); f.Arg >= 3 && !w.healed && lead != nil && !lead.Older {
 				if lead.ask(replica.Call{Query: replica.Require{Level: chat.NewestLevel}}); lead.Up {

@@ -12,7 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
-// A rolling upgrade. Some replicas begin as the version before, which knows one feature level less and says nothing of
+// A rolling upgrade. Some replicas begin as an older version, which knows the levels up to chat.Rooms and says nothing of
 // levels. Half of the starts bring the new version; when all heals, the others have it, too. Meanwhile somebody asks for
 // the newest level again and again, on any server of the new version. No replica ever stops because of an entry that its
 // version does not know.
@@ -27,7 +27,7 @@ func Downgrades() Feature {
 		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: someServer}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up && !s.Older {
 				w.kill(s, time.Duration(f.For))
-				w.installOlder(s, 1)
+				w.installOlder(s, 1+uint8(f.ID%2))
 			}
 		}},
 	}}
@@ -93,7 +93,7 @@ func (s *Server) levelsBehind() uint8 {
 		return beforeMembers
 	}
 	if s.Older {
-		return 1
+		return chat.NewestLevel - chat.Rooms
 	}
 	return s.downgrade.levels
 }
@@ -155,14 +155,19 @@ func (w *World) demand(nth uint64) {
 	})
 }
 
-// raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do.
+// raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do. A fifth of these clusters
+// begin with the level before, so that its rules are tried, and upgrades meet what they have stored.
 func (w *World) raiseAtBirth(nth uint64) {
 	w.After(200*time.Millisecond, "raise", 0, func() {
 		if w.healed || w.Checks.Ledger.Chat.Level() == chat.NewestLevel {
 			return
 		}
 		r := w.dice.Roll(lifePurpose, 1<<45|nth)
-		w.Servers[r.UpTo(w.Plan.Voters)].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.NewestLevel}})
+		level := chat.NewestLevel
+		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 && nth < uint64(founder.UpTo(200)) {
+			level--
+		}
+		w.Servers[r.UpTo(w.Plan.Voters)].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
 		w.raiseAtBirth(nth + 1)
 	})
 }

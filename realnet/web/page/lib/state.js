@@ -117,6 +117,9 @@ export const isGroup = (conversation) => conversation.name.includes(',');
 // knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles, groups, threads, typing.
 export const knowsLevel7 = () => state.hello.level >= 7;
 
+// hasLevel8 says whether the rules of feature level 8 are in force. Until then, the page offers nothing that needs them.
+export const hasLevel8 = () => state.hello.levelInForce >= 8;
+
 // hasBroadcasts says whether @channel, @here and quoted replies mention anybody. It is not enough that the server knows their level.
 export const hasBroadcasts = () => state.hello.levelInForce >= 7;
 

@@ -53,7 +53,7 @@ const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_U
 const OLDER = /** @type {Received.Reply} */ ({ class: 'CLASS_NOT_APPLIED', code: 'E_OLDER_SERVER', why: 'Threads work once this server is upgraded.' });
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
-export const LEVEL = 7;
+export const LEVEL = 8;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = ['EVENT_KIND_MESSAGE', 'EVENT_KIND_UNDELIVERABLE', 'EVENT_KIND_CATCH_UP', 'EVENT_KIND_EDIT', 'EVENT_KIND_REMOVED'];

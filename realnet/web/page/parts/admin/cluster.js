@@ -99,7 +99,7 @@ export function clusterSection() {
 /** @param {Cluster} view */
 function describeHealth({ health = '', up, size, leader, problems, older, feature_level: level = LEVEL }) {
   const waiting = older?.length ? `${older.join(', ')}: an older version, or not heard yet`
-    : level < LEVEL && `Feature level ${level} is in force. Reset links, ending devices and revoking invites wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
+    : level < LEVEL && `Feature level ${level} is in force. Newer features wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
   return { health, text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`, lines: [...problems, waiting] };
 }
 
