@@ -33,12 +33,14 @@ func rulesPlan(seed uint64) Plan {
 }
 
 // Each command of a crowd does to core/chat what it does to the model. Every command succeeds somewhere, and every listed refusal,
-// limit and situation is met. With -v it says how often.
+// limit and situation is met. Each new move changes all worlds, so further worlds run while something rare is not met.
 func TestRules(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	met, left := map[string]int{}, cmp.Or(*ruleWorlds, tier.Size[uint64](16, 200))
-	for seed := range left {
+	met, least := map[string]int{}, cmp.Or(*ruleWorlds, tier.Size[uint64](16, 200))
+	var seed, ran uint64
+	lacksSome := func() bool { return ran == seed && *ruleWorlds == 0 && !t.Failed() && len(unmet(met)) > 0 }
+	for ; seed < least || seed < 64 && lacksSome(); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := Options{}.newWorld(rulesPlan(seed))
 			w.Live()
@@ -48,11 +50,11 @@ func TestRules(t *testing.T) {
 				t.Error("servers have refused a third of the crowd's commands before the log")
 			}
 			countMet(met, w.Checks.Ledger.Model, &r)
-			left--
+			ran++
 		})
 	}
-	if left == 0 && *ruleWorlds == 0 && !t.Failed() {
-		wantMet(t, met)
+	if lacksSome() {
+		t.Errorf("no world has met these. Add moves to sim/internal/crowd that lead there:\n%s", strings.Join(unmet(met), "\n"))
 	}
 }
 
@@ -120,7 +122,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
 }
 
-func wantMet(t *testing.T, met map[string]int) {
+// unmet lists what some world must meet, and none has.
+func unmet(met map[string]int) []string {
 	wanted := strings.Fields(`daily-bytes max-rooms max-created max-joined max-added max-added-person max-added-room max-members
 		cluster-rooms cluster-memberships`)
 	for _, cmd := range chat.Commands() {
@@ -141,9 +144,5 @@ func wantMet(t *testing.T, met map[string]int) {
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
 		wanted = append(wanted, string(mark))
 	}
-	for _, what := range wanted {
-		if t.Logf("%6d times: %s", met[what], what); met[what] == 0 {
-			t.Errorf("no world has met this: %s. Add a move to sim/internal/crowd that leads there", what)
-		}
-	}
+	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })
 }
