@@ -131,7 +131,7 @@ var rooms = []room{
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
-	{name: "realnet/internal/words", modules: "golang.org/x/text"},
+	{name: "realnet/internal/words", ours: "realnet/emoji", modules: "golang.org/x/text"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "realnet/wire"},
 	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "core/chat realnet/wire", modules: "golang.org/x/crypto/acme"},
@@ -228,7 +228,8 @@ var rooms = []room{
 		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/serve", ours: inParleyd("cli status setup storage") +
+	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client"},
+	{name: "cmd/parleyd/internal/serve", ours: inParleyd("cli status setup storage sample") +
 		"cmd/internal/shell core/chat core/replica realnet realnet/diary realnet/monitor realnet/progress realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
 	{name: "cmd/parleyd", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",

@@ -8,7 +8,7 @@ import (
 // The specification of guests, written from core/chat/rules/conversations.md.
 //
 // No history says which invite a signup has used. So once there is an invite for guests, a new account's role is in doubt, and so is
-// its place in #general. It is taken for a member until an answer fits only one of the two. From then on it is held to that.
+// its place in the rooms that newcomers join. It is taken for a member until an answer fits only one of the two. From then on it is held to that.
 
 // More kinds of OpAdmin. AdminPromote and AdminDemote end the role of a guest.
 const (
@@ -69,47 +69,49 @@ func (sp *spec) refusesPartner(s *state, st *step, other int32) bool {
 
 // A doubt is an open question about an account.
 type doubt struct {
-	account   int32
-	inGeneral bool // whether it is in #general; else whether it is a guest
+	account int32
+	room    int32 // whether it is in the room of this number; nobody: whether it is a guest
 }
 
-// doubtedRoom is the room in which an account's membership is in doubt, or nil.
-func (s *state) doubtedRoom(acct int32) *room {
-	for _, r := range s.rooms {
-		if r != nil && r.name == general {
-			if m, _ := r.member(acct); m.doubted {
-				return r
-			}
-		}
-	}
-	return nil
-}
-
-// settle answers the question, unless it is answered. While nothing has changed the role or the membership, each tells the other.
+// settle answers the question, unless it is answered. While nothing has changed the role or a membership, each tells the others.
 func (d doubt) settle(s *state, yes bool) {
-	a, in, linked := s.accounts[d.account], s.doubtedRoom(d.account), false
-	var m member
-	if in != nil {
-		m, _ = in.member(d.account)
-		linked = a.role == maybeGuest && !m.vague
+	a := s.accounts[d.account]
+	linked, isGuest := a.role == maybeGuest, yes
+	if d.room != nobody {
+		m, _ := s.room(d.room).member(d.account)
+		linked, isGuest = m.doubted && !m.vague, !yes
 	}
-	isGuest := yes != d.inGeneral
-	if a.role == maybeGuest && (!d.inGeneral || linked) {
+	if a.role == maybeGuest && linked {
 		if a.role = noGuest; isGuest {
 			a.role = guest
 		}
 	}
-	if in != nil && (d.inGeneral || linked) {
-		r := *in
+	for r := range s.eachRoom {
+		m, _ := r.member(d.account)
+		if !m.doubted || r.no != d.room && (!linked || m.vague) {
+			continue
+		}
 		if m.doubted = false; isGuest {
 			r.remove(d.account)
-			a.outsider = !m.vague
+			a.outsider = a.outsider || !m.vague
 		} else {
 			r.put(m)
 		}
 		s.setRoom(r)
 	}
 	s.setAccount(d.account, a)
+}
+
+// roomDoubts are the open questions about an account's place in #general, and in the room that a step may name.
+func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
+	for r := range s.eachRoom {
+		if r.name == general || r.isCalled(st.where) || st.roomID != 0 && (r.id == st.roomID || r.id == 0) {
+			if m, _ := r.member(acct); m.doubted {
+				list = append(list, doubt{acct, r.no})
+			}
+		}
+	}
+	return list
 }
 
 // doubts are the open questions about the caller and the account that it names.
@@ -119,14 +121,14 @@ func (sp *spec) doubts(s *state, st *step) (list []doubt) {
 		me = d.account
 	}
 	if me != nobody && s.accounts[me].role == maybeGuest {
-		list = append(list, doubt{me, false})
+		list = append(list, doubt{me, nobody})
 	}
-	if me != nobody && s.doubtedRoom(me) != nil {
-		list = append(list, doubt{me, true})
+	if me != nobody {
+		list = append(list, s.roomDoubts(me, st)...)
 	}
 	if st.namesMember() || st.adminKind() == AdminManageRoom {
-		if other := s.names[st.key]; other != nobody && other != me && s.doubtedRoom(other) != nil {
-			list = append(list, doubt{other, true})
+		if other := s.names[st.key]; other != nobody && other != me {
+			list = append(list, s.roomDoubts(other, st)...)
 		}
 	}
 	return list
@@ -159,7 +161,7 @@ func (x *roomStep) settleMembers() {
 		if m.doubted {
 			name := x.sp.signups[m.account].userName()
 			listed := slices.ContainsFunc(x.st.ans.Names, func(shown string) bool { return strings.TrimPrefix(shown, "@") == name })
-			doubt{m.account, true}.settle(x.s, listed)
+			doubt{m.account, x.room.no}.settle(x.s, listed)
 		}
 	}
 	x.room = *x.s.room(x.room.no)

@@ -23,7 +23,7 @@ func (sp *spec) step(s *state, st *step) (outcome, bool) {
 		sp.expire(s, st.dev)
 		return outcome{}, true
 	}
-	if (s.settings.guestInvite || sp.rooms.reports && s.settings.limits[ofMemberships] != 0) && !st.optional { // see joinGeneral
+	if (s.settings.guestInvite || sp.rooms.reports && s.settings.limits[ofMemberships] != 0) && !st.optional { // see joinIfOpen
 		sp.settleDoubts(s, st)
 	}
 	return sp.happen(s, st)
@@ -165,7 +165,7 @@ func (sp *spec) signup(s *state, st *step) outcome {
 	s.setAccount(st.account, a)
 	s.setName(st.key, st.account)
 	sp.open(s, st, st.account)
-	sp.joinGeneral(s, st.account)
+	sp.joinAsNewcomer(s, st.account)
 	return outcome{account: st.account}
 }
 

@@ -102,7 +102,7 @@ func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 		s.setName(st.key, st.account)
 	}
 	if s.setAccount(st.account, a); st.joinsGeneral() {
-		sp.joinGeneral(s, st.account)
+		sp.joinAsNewcomer(s, st.account)
 	}
 	return outcome{account: st.account}
 }

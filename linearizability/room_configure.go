@@ -24,7 +24,9 @@ const (
 func (c roomCall) configures() bool { return c.mayNotify() || c.verb == RoomFreeName }
 
 // mayNotify says that a command leaves a notice if it changes anything. Its answer does not say whether it did.
-func (c roomCall) mayNotify() bool { return c.is(RoomRename, RoomUnarchive, RoomShare, RoomHide) }
+func (c roomCall) mayNotify() bool {
+	return c.is(RoomRename, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite)
+}
 
 func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }
 
@@ -92,6 +94,8 @@ func (x *roomStep) configure() string {
 		r.setNames(r.spelt, r.oldNamesWithout(fold(st.spelt)))
 	case st.verb == RoomUnarchive:
 		return x.unarchive()
+	case st.is(RoomOwnersOnly, RoomAllWrite):
+		x.setOwnersOnly(st.verb == RoomOwnersOnly)
 	case !r.private || !x.isMember:
 		return codeNotAllowed
 	case r.shared != shares:

@@ -19,6 +19,7 @@ type roomCommands struct {
 	notices     map[roomPlace][]*operation // answered commands that may have left this notice, or found it there
 	shares      []*operation               // of histories
 	hides       []*operation               // the same, and answered
+	autoJoins   []*operation               // what may have changed whether newcomers join a room
 	shown       map[roomPlace]push         // the first push of each message whose command has no answer
 	blocks      map[uint64]bool            // uids of those who may have blocked somebody; 0: of anybody
 	cleaned     bool                       // a command may have ended many memberships
@@ -38,6 +39,8 @@ func (ev *evidence) roomCommands() roomCommands {
 			c.shares = append(c.shares, o)
 		} else if o.verb == RoomHide && o.ok() {
 			c.hides = append(c.hides, o)
+		} else if o.is(RoomAutoJoin, RoomNoAutoJoin) && o.code() == "" {
+			c.autoJoins = append(c.autoJoins, o)
 		}
 		if name := ev.rooms.names[o.roomID]; o.verb == RoomUnarchive && o.code() == "" && (name == "" || name == general) {
 			c.limited = c.limited || ev.rooms.began[o.roomID] == nil
@@ -152,7 +155,7 @@ func (w *follower) mayBeFounder(id uint64) bool {
 }
 
 func (w *follower) mayBeGeneral(id uint64) bool {
-	return (w.rooms.names[id] == general || w.rooms.names[id] == "") && !w.isPrivate(id) && !w.isOutsider()
+	return (w.rooms.names[id] == general || w.rooms.names[id] == "" || w.mayBeAutoJoined(id)) && !w.isPrivate(id) && !w.isOutsider()
 }
 
 func (w *follower) isPrivate(id uint64) bool {

@@ -49,7 +49,7 @@ const (
 
 var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomSend, RoomJoin, RoomLeave, RoomInvite, RoomRemove,
 	RoomPromote, RoomDemote, RoomMembers, RoomEdit, RoomUnsend, RoomMarkRead, RoomMarkUnread, RoomMessages, RoomSummary,
-	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide,
+	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite, RoomAutoJoin, RoomNoAutoJoin,
 	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow, RoomMarkThread, RoomNotifyLevel,
 	RoomRemoveMessage, RoomReport, RoomDismiss, RoomCreateHook}
 
@@ -323,6 +323,8 @@ func (o *operation) roomDeed() string {
 		RoomMessages: "reads ROOM after AFTER", RoomSummary: "counts the unread of ROOM",
 		RoomRename: "renames ROOM to SPELT", RoomFreeName: "frees the name SPELT of ROOM",
 		RoomShare: "shares the history of ROOM", RoomHide: "hides the history of ROOM",
+		RoomOwnersOnly: "lets only owners write in ROOM", RoomAllWrite: "lets all members write in ROOM",
+		RoomAutoJoin: "has newcomers join ROOM", RoomNoAutoJoin: "no longer has newcomers join ROOM",
 		RoomThread: "reads thread ROOT of ROOM", RoomWithoutReplies: "reads ROOM without replies",
 		RoomReact: "reacts to message SEQ of ROOM", RoomUnreact: "takes a reaction off message SEQ of ROOM",
 		RoomPin: "pins message SEQ of ROOM", RoomUnpin: "unpins message SEQ of ROOM",

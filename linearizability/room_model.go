@@ -62,6 +62,8 @@ func (x *roomStep) execute() string {
 		x.room.announces = x.room.private
 	case x.room.isGroup() && x.room.isLive(x.s) && st.verb != RoomSend && !st.worksInDirect(), st.verb == RoomInvite && x.isGuest():
 		return codeNotAllowed
+	case st.is(RoomAutoJoin, RoomNoAutoJoin):
+		return x.setAutoJoin(st.verb == RoomAutoJoin)
 	case st.verb == RoomJoin:
 		return x.add(x.me.account)
 	case st.namesMember() && x.sp.seen(x.s, st, st.key) == nobody:
@@ -101,7 +103,7 @@ func (x *roomStep) find() string {
 		}
 	}
 	x.me, x.isMember = r.member(x.me.account)
-	if st.manages() || st.verb == RoomMembers {
+	if st.manages() || st.verb == RoomMembers || x.needsOwner() {
 		x.manager = x.me.owner || x.admin && !r.isGroup() && !slices.ContainsFunc(r.living(x.s), func(m member) bool { return m.owner })
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
@@ -162,7 +164,7 @@ func (x *roomStep) change() string {
 		return x.changeMember(x.me.account)
 	case st.namesMember():
 		return x.changeMember(x.s.names[st.key])
-	case st.manages() && !x.manager:
+	case (st.manages() || x.needsOwner()) && !x.manager:
 		return codeNotAllowed
 	case st.createsHook():
 		return x.createHook()
@@ -218,8 +220,7 @@ func (r *room) admit(acct, by int32) {
 	r.put(member{account: acct, invited: by != acct, inviter: by, joined: last, mark: last})
 }
 
-func (sp *spec) joinGeneral(s *state, acct int32) {
-	named := s.roomNamed(general)
+func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
 	if named == nil || named.private || named.isFull(s, false) || s.hasAllMemberships(false) {
 		return
 	}

@@ -20,6 +20,8 @@ type room struct {
 	oldNames []string // folded; they count only while it is not archived
 	naming   key      // of these two, once a command has changed them
 
+	ownersOnly, autoJoin bool
+
 	last    *message // of a direct conversation only in copies: state.convs has it
 	members []member // by account; deleted accounts stay in the list, and do not count
 	edits   *edit
@@ -46,7 +48,7 @@ type member struct {
 	marked  uint64 // the last own message then, if more than keptOwn were behind the mark
 	counted bool   // own messages that the servers do not keep were behind the mark then
 
-	// These two are for #general, which guests do not join: see guests.go.
+	// These two are for the rooms that newcomers join, unless they are guests: see guests.go.
 	doubted bool // the account may be no member
 	vague   bool // that does not follow from its role alone, and nobody knows its read mark
 }
@@ -177,7 +179,7 @@ func (r *room) hash() key {
 		return key{}
 	}
 	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.importing != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 | bit(r.archived))).
-		with(r.retention).with(r.erased).with(r.overdue).withKey(r.details.xor(r.naming)).withKey(r.last.chain())
+		with(uint64(bit(r.ownersOnly)<<1 | bit(r.autoJoin))).with(r.retention).with(r.erased).with(r.overdue).withKey(r.details.xor(r.naming)).withKey(r.last.chain())
 }
 
 func (s *state) room(no int32) *room {

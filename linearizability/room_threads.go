@@ -66,6 +66,8 @@ func (x *roomStep) reply() string {
 		return code
 	case x.meansAnother():
 		return codeNoSuchRoom
+	case x.needsOwner() && !x.manager:
+		return codeNotAllowed
 	}
 	x.say()
 	return ""

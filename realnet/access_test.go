@@ -76,6 +76,9 @@ var everyCall = map[string]struct {
 
 	"set_notify":       {command: chat.SetNotify{Parts: chat.NotifyText}},
 	"set_notify_level": {command: chat.SetNotifyLevel{In: chat.Where{Name: chat.General}, Level: chat.NotifyNothing}},
+	"set_choice":       {command: chat.SetChoice{Key: "star:1", Value: "1"}},
+	"list_choices":     {query: replica.ListChoices{}},
+	"set_room_option":  {command: chat.SetRoomOption{Room: chat.Where{Name: chat.General}, Option: chat.AutoJoin, On: true}},
 	"ask_push_key":     {command: chat.AskPushKey{}},
 	"subscribe":        {command: chat.Subscribe{Endpoint: "http://127.0.0.1:1/push"}},
 	"unsubscribe":      {command: chat.Unsubscribe{}},

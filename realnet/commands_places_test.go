@@ -45,8 +45,8 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe CreateBot SetBotToken`},
-		{ofClients, "cmd/parley realnet/trust", "chat.%s{", `Void AskPushKey Subscribe Unsubscribe`},
-		{ofClients, "realnet/web/page", "{ %s: ", ``},
+		{ofClients, "cmd/parley realnet/trust", "chat.%s{", `Void SetChoice AskPushKey Subscribe Unsubscribe`},
+		{ofClients, "realnet/web/page", "{ %s: ", `SetChoice`},
 		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{", `SetPassword SetDomain BeginOrder UpdateOrder`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
@@ -112,7 +112,7 @@ func sourceIn(t *testing.T, paths string) string {
 var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe RevokeInvite
 	Signup.Token Signup.Label Login.Token Login.Label UseReset.Token UseReset.Label Send.ToUID Send.Files ChangeRoom.User ChangeRoom.Owner
 	CreateInvite.Hash CreateInvite.Uses CreateInvite.LifeNs CreateInvite.Admin SetRole.Guest EndDevices.Device CreateReset.Hash
-	CreateReset.LifeNs SetNotifyLevel.Level ReportMessage.Reason SetRetention.Seconds`)
+	CreateReset.LifeNs SetNotifyLevel.Level SetRoomOption.Option ReportMessage.Reason SetRetention.Seconds`)
 
 // wantJudged demands that a history has a word for a command and for its fields, and that the judge reads these as they were written.
 func wantJudged(t *testing.T, cmd chat.Command) {

@@ -97,7 +97,7 @@ type loop struct {
 	idle        bool
 	warnAt      time.Duration // that nobody leads; 0: somebody does
 	membersTold *raft.Members // to the sessions
-	largestTold int64         // the same
+	liveTold    liveSettings  // the same
 }
 
 func newLoop(s *Server) *loop {
@@ -356,7 +356,7 @@ func (l *loop) finish() error {
 		l.noteDomain()
 		l.noteMembers()
 		l.noteLevel()
-		l.noteLargestFile()
+		l.noteLiveSettings()
 		l.handOut()
 		l.idle = l.out.Idle
 		l.out.Reset()

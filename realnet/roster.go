@@ -218,9 +218,9 @@ func (l *loop) noteMembers() {
 
 // helloAgain tells a client that wants to hear of changes of new members, of a new feature level, or of another limit on files.
 func (c *chatSession) helloAgain() {
-	members, level, largest := c.server.roster.now(), c.server.level.Load(), c.server.largestFile()
-	if c.membersTold != nil && (c.membersTold != members || c.levelTold != level || c.largestTold != largest) {
-		c.membersTold, c.levelTold, c.largestTold = members, level, largest
+	members, level, live := c.server.roster.now(), c.server.level.Load(), c.server.liveSettings()
+	if c.membersTold != nil && (c.membersTold != members || c.levelTold != level || c.liveTold != live) {
+		c.membersTold, c.levelTold, c.liveTold = members, level, live
 		c.out.hello(c.server.hello())
 	}
 }

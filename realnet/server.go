@@ -104,25 +104,25 @@ type Server struct {
 	wire.UnimplementedPeersServer
 	wire.UnimplementedChatServer
 
-	cfg         ServerConfig
-	home        *Home
-	log         *slog.Logger
-	store       replica.Store
-	machine     *replica.Machine              // the loop's
-	settings    atomic.Pointer[chat.Settings] // see noteSettings
-	helpContact atomic.Pointer[string]        // the setting contact
-	boot        uint64
-	lives       *lives   // what others may have seen of the store …
-	witness     *witness // … and what was seen of theirs
-	keys        *serverKeys
-	index       *search.Index
-	space       *space
-	files       *files
-	refusals    logfilter.News
-	warnings    warnings
-	posts       postCounts
-	guests      *guests
-	started     time.Time // the origin of the monotonic time the machine is given
+	cfg      ServerConfig
+	home     *Home
+	log      *slog.Logger
+	store    replica.Store
+	machine  *replica.Machine              // the loop's
+	settings atomic.Pointer[chat.Settings] // see noteSettings
+	texts    atomic.Pointer[textSettings]  // the same
+	boot     uint64
+	lives    *lives   // what others may have seen of the store …
+	witness  *witness // … and what was seen of theirs
+	keys     *serverKeys
+	index    *search.Index
+	space    *space
+	files    *files
+	refusals logfilter.News
+	warnings warnings
+	posts    postCounts
+	guests   *guests
+	started  time.Time // the origin of the monotonic time the machine is given
 
 	listener      net.Listener
 	grpc          *grpc.Server
@@ -281,7 +281,7 @@ func (s *Server) recover() error {
 	s.roster.adopt(s.machine.Members())
 	s.level.Store(uint32(s.machine.Level()))
 	s.settings.Store(&s.home.Settings)
-	s.helpContact.Store(new(""))
+	s.texts.Store(new(textSettings))
 	s.noteSettings()
 	s.noteDomain()
 	s.logIgnored()

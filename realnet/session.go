@@ -58,7 +58,7 @@ type chatSession struct {
 
 	membersTold *raft.Members // nil: the client wants one hello only
 	levelTold   uint32        // the feature level in force at the last hello
-	largestTold int64         // the largest file, likewise
+	liveTold    liveSettings  // likewise
 }
 
 // sessionLine takes a session's frames to its client: a gRPC stream (session_stream.go), or a gateway (gateway_session.go).
@@ -198,7 +198,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 		return status.Error(codes.InvalidArgument, "the first frame must hold a hello")
 	}
 	if hello.GetFollowMembers() {
-		c.membersTold, c.levelTold, c.largestTold = s.roster.now(), s.level.Load(), s.largestFile()
+		c.membersTold, c.levelTold, c.liveTold = s.roster.now(), s.level.Load(), s.liveSettings()
 	}
 	c.out.hello(s.hello())
 	if hello.GetProtocol() != wire.Protocol {
@@ -232,7 +232,8 @@ func (s *Server) policy() *wire.Policy {
 	return &wire.Policy{
 		OpenAuth: set.OpenAuth, MultiLogin: set.MultiLogin,
 		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody), MaxQueue: uint64(set.MaxQueue),
-		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly, Contact: *s.helpContact.Load(),
+		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly, Contact: s.texts.Load().contact,
+		TeamName: s.texts.Load().teamName, EditAlways: set.EditAlways,
 	}
 }
 

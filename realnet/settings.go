@@ -15,10 +15,16 @@ func (s *Server) noteSettings() {
 	if now := s.machine.Settings(); now != *s.settings.Load() && now != (chat.Settings{}) {
 		s.settings.Store(new(now))
 	}
-	if s.machine.Settings() != (chat.Settings{}) && s.machine.Chat().Contact() != *s.helpContact.Load() {
-		s.helpContact.Store(new(s.machine.Chat().Contact()))
+	if s.machine.Settings() == (chat.Settings{}) {
+		return
+	}
+	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName()}); now != *s.texts.Load() {
+		s.texts.Store(new(now))
 	}
 }
+
+// textSettings are the settings contact and team-name.
+type textSettings struct{ contact, teamName string }
 
 // Settings are the cluster's, as far as this server has applied the log.
 func (s *Server) Settings() chat.Settings { return *s.settings.Load() }
@@ -31,10 +37,21 @@ func (s *Server) largestFile() int64 {
 	return s.settings.Load().LargestFile()
 }
 
-// noteLargestFile tells sessions when that changes: they refuse a file before they send it.
-func (l *loop) noteLargestFile() {
-	if largest := l.largestFile(); largest != l.largestTold {
-		l.largestTold = largest
+// liveSettings are those that open pages act on without asking. For example, they refuse a file before they send it.
+type liveSettings struct {
+	largestFile int64
+	teamName    string
+	editAlways  bool
+}
+
+func (s *Server) liveSettings() liveSettings {
+	return liveSettings{s.largestFile(), s.texts.Load().teamName, s.settings.Load().EditAlways}
+}
+
+// noteLiveSettings tells sessions when these change.
+func (l *loop) noteLiveSettings() {
+	if now := l.liveSettings(); now != l.liveTold {
+		l.liveTold = now
 		for _, s := range l.conns {
 			s.helloAgain()
 		}

@@ -97,6 +97,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent},
 	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
+	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
+	"SetChoice":     {chat.BadChoice},
 	"React":         {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji, chat.TooManyReactions, chat.Unsent},
 	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
 	"Follow":        {chat.NoSuchMessage, chat.IsReply},

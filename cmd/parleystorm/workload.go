@@ -114,6 +114,12 @@ var teamsWorkload = []operation{
 	}},
 	{"share-history", 3, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.ShareHistory}) }},
 	{"hide-history", 2, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.HideHistory}) }},
+	{"room-option", 2, func(p *person) bool {
+		return p.do(chat.SetRoomOption{Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")}, Option: chat.RoomOption(1 + p.random.IntN(2)), On: p.random.IntN(3) == 0})
+	}},
+	{"choice", 2, func(p *person) bool {
+		return p.do(chat.SetChoice{Key: "star:" + p.somebody(), Value: "1"[:p.random.IntN(2)]})
+	}},
 }
 
 // expectedEvents are the kinds that feeds must bring in every storm.

@@ -50,6 +50,7 @@ type extras struct {
 	blockedBy []*account      // … and those who have blocked it
 	profile   *profile        // nil: it is empty
 	notifying *notifying      // nil: it is empty
+	choices   []*storedChoice // by entry
 }
 
 // extras gives them to be read.
@@ -150,7 +151,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	if invited {
 		s.useInvite(ev.Invite, a)
 	}
-	s.joinGeneral(a)
+	s.joinAsNewcomer(a)
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
 }

@@ -26,7 +26,7 @@ var commands = []Command{
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
 	CleanRooms{}, LeaveRooms{}, RevokeInvite{},
 	Warn{},
-	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{},
+	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},

@@ -29,12 +29,12 @@
 // Settings: what administrators and operators choose, and the limits. Every part may read them. A change may reach into the
 // part that it governs.
 //
-//	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go contact.go limits.go daily.go
+//	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go daily.go
 //
 // Accounts: names, devices, leases, profiles and blocks. They may use feeds, and rooms for #general and for what a guest sees.
 // A deletion reaches all other parts through the tables.
 //
-//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go blocking.go delete.go
+//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go blocking.go choice.go delete.go
 //
 // Administration: roles, invites, the record of actions, and warnings. It may use accounts and rooms.
 //
@@ -49,7 +49,7 @@
 // members who go.
 //
 //	room.go room_types.go room_rows.go room_names.go room_configure.go room_announce.go room_feed.go room_limits.go room_clean.go
-//	group.go
+//	group.go room_options.go
 //
 // Activities: reactions, pins and threads of replies. They may use accounts, rooms and messages, end alerts, and ask what is
 // erased.
@@ -67,7 +67,7 @@
 //
 // Notifications: subscriptions, and the messages that wait for them. They may read accounts, rooms, messages and activities.
 //
-//	web_push.go subscription.go notify_settings.go alert.go
+//	web_push.go subscription.go notify_settings.go quiet_days.go alert.go
 //
 // Erasure: removals, reports, retention and the sweeps. It may use every part that keeps something of a message.
 //

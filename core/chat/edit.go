@@ -169,10 +169,17 @@ func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Cod
 		return Retry
 	case msg.Author != v.viewer.uid || msg.Notice:
 		return NotAllowed
-	case x.at.Time-msg.Time >= EditWindowNs && !(unsend && s.settings.UnsendAlways && x.at.Level >= Teams):
+	case x.at.Time-msg.Time >= EditWindowNs && !s.revisesAtAnyAge(x.at, unsend):
 		return TooLate
 	}
 	return s.refuseUnsent(x.evidence)
+}
+
+func (s *State) revisesAtAnyAge(at Stamp, unsend bool) bool {
+	if unsend {
+		return s.settings.UnsendAlways && at.Level >= Teams
+	}
+	return s.settings.EditAlways && at.Level >= Upkeep
 }
 
 // refuseEvidence checks that the leader has read a message, and that it still has its text.

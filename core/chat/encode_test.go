@@ -65,6 +65,8 @@ func examples() []Command {
 		SetBucket{URL: "https://s3.example.com/chat", Folder: "f", Epoch: 2},
 		SetNotify{Parts: NotifyPause | NotifyText, Settings: NotifySettings{PausedUntil: 300, QuietFrom: 1320, QuietTo: 420, Zone: "America/Lima", OffsetMin: -300, HideText: true}},
 		SetNotifyLevel{In: Where{"#ops", 300}, Level: NotifyNothing},
+		SetChoice{Key: "star:300", Value: "1"},
+		SetRoomOption{Room: Where{"#ops", 300}, Option: AutoJoin, On: true},
 		AskPushKey{},
 		Subscribe{Endpoint: "https://push.example.com/a", PublicKey: "\x04key", Auth: "auth", ServerKey: "public", Page: "https://chat.example.com"},
 		Unsubscribe{},

@@ -107,7 +107,7 @@ func (s *State) importAccount(at Stamp, name string, role ImportRole, p profile)
 	}
 	switch role {
 	case AsMember:
-		s.joinGeneral(a)
+		s.joinAsNewcomer(a)
 	case AsBot, AsLabel:
 		s.markProgram(a)
 	}

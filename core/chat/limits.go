@@ -124,7 +124,7 @@ func (s *State) DescribeSettings() []Setting {
 		}
 		list = append(list, d)
 	}
-	return slices.Concat(s.settings.Describe(), []Setting{s.describeContact()}, s.webPush.describe(), list)
+	return slices.Concat(s.settings.Describe(), []Setting{contactSetting.describe(s), teamNameSetting.describe(s)}, s.webPush.describe(), list)
 }
 
 // LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a login
@@ -167,10 +167,15 @@ func (s *State) loadLimit(v []row.Value) error {
 
 // salvagedAtTeams is the salvage of a hot table of level Teams. Each row that stands proves that level.
 func salvagedAtTeams(load func(*State, []row.Value) error) func(*mender, []row.Row) {
+	return salvagedAt(Teams, load)
+}
+
+// salvagedAt is the salvage of rows which prove that a level was in force.
+func salvagedAt(level uint8, load func(*State, []row.Value) error) func(*mender, []row.Row) {
 	return func(m *mender, rows []row.Row) {
 		for _, r := range rows {
 			if load(m.s, r.Values) == nil {
-				m.s.level = max(m.s.level, Teams)
+				m.s.level = max(m.s.level, level)
 			}
 		}
 	}

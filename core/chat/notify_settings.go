@@ -49,6 +49,8 @@ type NotifySettings struct {
 	OffsetMin          int    // east of UTC. It serves whoever does not know Zone
 
 	HideText bool // notifications say who wrote and where, but not what
+
+	QuietDays uint8 // bit 0: all of Sunday in Zone is quiet; bit 1: Monday; and so on
 }
 
 // PausedForEver is the end of a pause that lasts until the account ends it. JavaScript can hold this number.
@@ -61,10 +63,13 @@ const (
 )
 
 // HasQuietHours says whether Silent needs the offset of Zone.
-func (n NotifySettings) HasQuietHours() bool { return n.QuietFrom != n.QuietTo }
+func (n NotifySettings) HasQuietHours() bool { return n.QuietFrom != n.QuietTo || n.QuietDays != 0 }
 
 // Silent says whether a pause or quiet hours hold at a date in Unix milliseconds, when Zone is offsetMin east of UTC.
 func (n NotifySettings) Silent(dateMs int64, offsetMin int) bool {
+	if n.isQuietDay(dateMs/60_000 + int64(offsetMin)) {
+		return true
+	}
 	sinceStart := func(minute int64) int64 { return ((minute-int64(n.QuietFrom))%dayMin + dayMin) % dayMin }
 	return n.PausedUntil != 0 && dateMs < n.PausedUntil || sinceStart(dateMs/60_000+int64(offsetMin)) < sinceStart(int64(n.QuietTo))
 }
@@ -73,7 +78,7 @@ func (n NotifySettings) wellFormed() bool {
 	inZone := func(r rune) bool { return r < 0x80 && (alphanumeric(byte(r)) || oneOf(byte(r), "/_+-")) }
 	return 0 <= n.PausedUntil && n.PausedUntil <= PausedForEver &&
 		0 <= min(n.QuietFrom, n.QuietTo) && max(n.QuietFrom, n.QuietTo) < dayMin &&
-		-maxOffsetMin <= n.OffsetMin && n.OffsetMin <= maxOffsetMin &&
+		-maxOffsetMin <= n.OffsetMin && n.OffsetMin <= maxOffsetMin && n.QuietDays <= allDays &&
 		len(n.Zone) <= maxZone && strings.TrimFunc(n.Zone, inZone) == ""
 }
 
@@ -93,12 +98,16 @@ type NotifyParts uint8
 // The parts.
 const (
 	NotifyPause NotifyParts = 1 << iota // PausedUntil
-	NotifyQuiet                         // QuietFrom, QuietTo, Zone and OffsetMin
+	NotifyQuiet                         // QuietFrom, QuietTo, QuietDays, Zone and OffsetMin
 	NotifyText                          // HideText
 )
 
 func (c SetNotify) info() Info {
-	return Info{Kind: 53, Name: "setnotify", Level: Teams, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
+	info := Info{Kind: 53, Name: "setnotify", Level: Teams, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
+	if c.Settings.QuietDays != 0 {
+		info.Level = Upkeep
+	}
+	return info
 }
 
 func (c SetNotify) appendTo(b []byte) []byte {
@@ -107,13 +116,14 @@ func (c SetNotify) appendTo(b []byte) []byte {
 	for _, v := range [...]int64{n.PausedUntil, int64(n.QuietFrom), int64(n.QuietTo), int64(n.OffsetMin)} {
 		b = appendNumber(b, zigzag(v))
 	}
-	return appendFlag(appendText(b, n.Zone), n.HideText)
+	return appendLater(appendFlag(appendText(b, n.Zone), n.HideText), n.QuietDays)
 }
 
 func (SetNotify) decode(r *reader) Command {
 	signed := func() int64 { return unzigzag(r.number()) }
 	return SetNotify{NotifyParts(r.byte()), NotifySettings{
 		PausedUntil: signed(), QuietFrom: int(signed()), QuietTo: int(signed()), OffsetMin: int(signed()), Zone: r.text(), HideText: r.flag(),
+		QuietDays: r.later(255),
 	}}
 }
 
@@ -125,6 +135,7 @@ func (c SetNotify) apply(s *State, x execution) {
 	}
 	if c.Parts&NotifyQuiet != 0 {
 		next.QuietFrom, next.QuietTo, next.Zone, next.OffsetMin = given.QuietFrom, given.QuietTo, strings.Clone(given.Zone), given.OffsetMin
+		next.QuietDays = given.QuietDays
 	}
 	if c.Parts&NotifyText != 0 {
 		next.HideText = given.HideText
@@ -139,6 +150,9 @@ func (c SetNotify) apply(s *State, x execution) {
 }
 
 func (s *State) putNotifySettings(a *account, n NotifySettings) {
+	if n.QuietDays != a.notifying().settings.QuietDays {
+		s.touchRow(quietDaysTable, rowKey{uint64(a.uid)})
+	}
 	if n != a.notifying().settings {
 		a.editNotifying().settings = n
 		s.touchRow(notifySettingTable, rowKey{uint64(a.uid)})
@@ -292,7 +306,7 @@ var notifySettingState = &table{
 
 func (a *account) notifySettingRow() (row.Row, bool) {
 	n := a.notifying().settings
-	if n == (NotifySettings{}) {
+	if n == (NotifySettings{QuietDays: n.QuietDays}) { // those have their own table
 		return row.Row{}, false
 	}
 	r := numberRow(notifySettingTable, uint64(a.uid), uint64(n.PausedUntil), uint64(n.QuietFrom), uint64(n.QuietTo), uint64(n.OffsetMin), bit(n.HideText))
@@ -302,7 +316,7 @@ func (a *account) notifySettingRow() (row.Row, bool) {
 
 func (s *State) loadNotifySettings(v []row.Value) error {
 	a := s.byUID(UID(v[0].Int))
-	n := NotifySettings{v[1].Int, int(v[2].Int), int(v[3].Int), strings.Clone(v[6].Str), int(v[4].Int), v[5].Int != 0}
+	n := NotifySettings{v[1].Int, int(v[2].Int), int(v[3].Int), strings.Clone(v[6].Str), int(v[4].Int), v[5].Int != 0, 0}
 	if a == nil || a.ended != 0 || !n.wellFormed() {
 		return fmt.Errorf("no living account %d, or a bad value in its settings for notifications", v[0].Int)
 	}

@@ -22,7 +22,7 @@ type Outcome struct {
 
 	Files []FileRow // whose rows were made, changed or removed
 
-	NotifyChanged  []UID // accounts whose settings for notifications, or whose subscriptions, have changed
+	NotifyChanged  []UID // accounts whose settings for notifications, subscriptions or choices have changed
 	WebPushChanged bool  // so have the cluster's settings
 
 	ErasedChanged    bool // State.Erasures, a retention or Settings.UnsendAlways has changed
@@ -68,6 +68,7 @@ type Settings struct {
 	ClusterFileQuota int64 `json:",omitempty"`
 
 	UnsendAlways bool `json:",omitempty"` // authors can take a message back at any age
+	EditAlways   bool `json:",omitempty"` // and edit it
 }
 
 // DefaultSettings are those of a new cluster.

@@ -82,7 +82,7 @@ func TestSalvagedResetLink(t *testing.T) {
 // The contact is one short line. It survives a restart, and can be emptied.
 func TestContact(t *testing.T) {
 	w := administeredAt(t, Teams)
-	for _, bad := range []string{"a\nb", "\x1b[2J", "\xff", strings.Repeat("x", maxContact+1)} {
+	for _, bad := range []string{"a\nb", "\x1b[2J", "\xff", strings.Repeat("x", contactSetting.maxBytes+1)} {
 		w.refused(dev("ada"), Set{"contact", bad}, BadSetting)
 	}
 	for _, text := range []string{"Ada, room 12", ""} {

@@ -25,6 +25,8 @@ type room struct {
 
 	retention int64 // its own, as in SetRetention
 	importing bool  // it is hidden, archived and without members: see import.go
+
+	options [AutoJoin + 1]bool // by RoomOption
 }
 
 // membership is one account's part in a room, from a join until it leaves.
@@ -347,8 +349,10 @@ func (s *State) openGeneral(at Stamp) {
 	}
 }
 
-func (s *State) joinGeneral(a *account) {
-	r := s.room(Where{Name: General})
+func (s *State) joinGeneral(a *account) { s.joinIfOpen(s.room(Where{Name: General}), a) }
+
+// joinIfOpen makes a membership without an event, unless a limit or the account's role forbids it. r may be nil.
+func (s *State) joinIfOpen(r *room, a *account) {
 	if r != nil && r.readableBy(a) && r.member(a) == nil &&
 		!s.reached(limitMembers, len(r.members)) && !s.reached(limitClusterMemberships, s.rooms.memberships) {
 		s.join(r, a)

@@ -7,7 +7,11 @@ import "parley/core/checksum"
 
 func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 	r := s.room(Where{Name: c.To})
-	if out.Result.Code = s.refuseRoomSend(r, from, c); out.Result.Code == OK {
+	switch out.Result.Code = s.refuseRoomSend(r, from, c); {
+	case out.Result.Code != OK:
+	case c.Placement != InThread && r.repliesOnly(from):
+		out.Result = Result{Code: NotAllowed, Label: OwnersOnlyLabel}
+	default:
 		s.post(at, r, from, Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement}, out)
 		s.mention(at, r, from, out)
 	}

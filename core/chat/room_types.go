@@ -55,8 +55,8 @@ const (
 	// `max-rooms=1000`.
 	// Rejected: leave or archive a room, or have that limit raised.
 	TooManyRooms Code = "E_TOO_MANY_ROOMS"
-	// TooLate means that a message is too old to be edited or taken back. Authors have a day, unless the setting `take-back` lets them
-	// take messages back at any age.
+	// TooLate means that a message is too old to be edited or taken back. Authors have a day, unless the setting `edit` or `take-back` is
+	// `always`.
 	// Rejected: send a correction as a reply.
 	TooLate Code = "E_TOO_LATE"
 	// Unsent means that the message was taken back, removed or erased, so it takes no edits, reactions, pins or reports.
@@ -107,6 +107,10 @@ type Summary struct {
 
 	Erased       uint64 // the messages up to here are erased for everybody
 	RetentionSec int64  // the one in force; 0: none
+
+	OwnersOnly, AutoJoin bool // see RoomOption
+	RepliesOnly          bool // OwnersOnly keeps this account from beginning messages
+	Added                bool // somebody else added the account to this room, and it has read nothing since
 }
 
 // FullName is the inverse of ParseWhere.

@@ -16,6 +16,7 @@ type setting struct {
 	number   *int
 	time     *int64 // or another number that needs 64 bits
 	min, max int64
+	level    uint8 // in teamList: the feature level that brought it, if that is above Teams
 }
 
 // list has the settings of the first level, by name.

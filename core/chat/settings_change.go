@@ -15,8 +15,11 @@ type Set struct{ Name, Value string }
 func (c Set) info() Info {
 	info := Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
 	_, isLimit := limitNamed(c.Name)
-	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam || c.Name == contactName || isPushSetting(c.Name) {
-		info.Level = Teams
+	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam || isPushSetting(c.Name) {
+		info.Level = max(Teams, teamSettingLevel(c.Name))
+	}
+	if t := textSettingNamed(c.Name); t != nil {
+		info.Level = t.level
 	}
 	return info
 }
@@ -25,8 +28,8 @@ func (c Set) info() Info {
 func (c Set) Check() (err error) {
 	if l, ok := limitNamed(c.Name); ok {
 		_, err = l.parse(c.Value)
-	} else if c.Name == contactName {
-		err = checkContact(c.Value)
+	} else if t := textSettingNamed(c.Name); t != nil {
+		err = t.check(c.Value)
 	} else if isPushSetting(c.Name) {
 		_, err = WebPush{}.with(c.Name, c.Value)
 	} else {
@@ -189,8 +192,8 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 		out.Result.Code = s.setForTeam(at, id, c)
 		return
 	}
-	if c.Name == contactName {
-		out.Result.Code = s.setContact(at, c.Value)
+	if t := textSettingNamed(c.Name); t != nil {
+		out.Result.Code = t.set(s, at, c.Value)
 		return
 	}
 	was := s.settings

@@ -20,7 +20,8 @@ func (w *world) operate(cmd Command) Result {
 // Every setting but auth takes each value that its description names, and keeps it in the rows.
 func TestSetEverySetting(t *testing.T) {
 	w := lived(t, multi)
-	w.raiseToTeams()
+	w.internal(Raise{Level: NewestLevel})
+	w.at.Level = NewestLevel
 	for i, s := range w.s.Settings().Describe()[1:] {
 		for _, value := range strings.Fields(strings.NewReplacer(",", "", " or ", " ", " to ", " ").Replace(s.Allowed)) {
 			equal(t, s.Name, w.operate(Set{s.Name, value}).Code, OK)

@@ -29,6 +29,7 @@ func (s *Settings) teamList() []setting {
 		{name: "file-quota", time: &s.FileQuota, max: maxFileQuota},
 		{name: "file-quota-cluster", time: &s.ClusterFileQuota, max: maxFileQuota},
 		{name: takeBackName, flag: &s.UnsendAlways, max: 1},
+		{name: "edit", flag: &s.EditAlways, max: 1, level: Upkeep},
 	}
 }
 
@@ -45,6 +46,7 @@ func (s *Settings) teamOptions() []option {
 		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, size: true},
 		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, size: true},
 		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
+		{name: "edit", meaning: "how long authors can edit a message", words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
 	}
 }
 
@@ -54,10 +56,18 @@ func teamSettingNamed(name string) (id int, ok bool) {
 	return id, id >= 0
 }
 
+// teamSettingLevel is the feature level that brought one of these settings, and 0 for any other name.
+func teamSettingLevel(name string) uint8 {
+	if id, ok := teamSettingNamed(name); ok {
+		return max(Teams, new(Settings).teamList()[id].level)
+	}
+	return 0
+}
+
 // setForTeam is a Set of one of these settings.
 func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 	next, err := s.settings.With(c.Name, c.Value)
-	if err != nil || at.Level < Teams {
+	if err != nil || at.Level < teamSettingLevel(c.Name) {
 		return BadSetting
 	}
 	s.settings = next

@@ -35,6 +35,7 @@ type State struct {
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator
 	longestBody int      // see LongestBody; 0: MaxBody was never lowered
+	teamName    string   // see TeamName
 
 	contact string        // see Contact
 	resets  []*resetLink  // by account

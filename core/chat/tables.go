@@ -25,6 +25,7 @@ var tables = []*table{
 	webPushState, notifySettingState, notifyLevelState, subscriptionState, alertState,
 	erasedState, erasedAccountState, erasureState, retentionState, removalState, referenceState, reportState, actionState,
 	programState, postState, importedAccountState, importedState, openThreadState,
+	choiceState, roomOptionState, quietDaysState, teamNameState,
 }
 
 // Tables lists the row kinds of the chat.

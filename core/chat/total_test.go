@@ -143,7 +143,7 @@ func (w *world) notifyCommand(kind, x, y byte) Command {
 	set := []Set{{"push", "off"}, {"push", "on"}, {"push-hosts", string([]byte{y})}, {"push-delay", fmt.Sprint(y, "m")}}[x%4]
 	return []Command{
 		SetPushKey{testPushKey, uint64(x)}, AskPushKey{}, subscription(string([]byte{'a' + y})), Unsubscribe{}, Notified{[]NotifiedItem{item}},
-		SetNotify{NotifyParts(x), NotifySettings{int64(int8(y)), int(x), int(y) * 8, string([]byte{y}), int(int8(x)), y%2 == 0}},
+		SetNotify{NotifyParts(x), NotifySettings{int64(int8(y)), int(x), int(y) * 8, string([]byte{y}), int(int8(x)), y%2 == 0, 0}},
 		SetNotifyLevel{Where{Name: []string{"#a", General, "ada", "bob"}[x%4]}, NotifyLevel(y)}, ByOperator{Seq: w.s.OperatorSeq() + 1, Command: set},
 	}[kind%8]
 }

@@ -90,9 +90,11 @@ func (s *State) summary(v view) Summary {
 	if r := v.room; r != nil {
 		sum.Name, sum.Topic, sum.Members, sum.Private, sum.Archived = r.name, r.topic, len(r.members), r.private, r.archived
 		sum.Group, sum.SharedHistory = r.isGroup(), r.shared
+		sum.OwnersOnly, sum.AutoJoin, sum.RepliesOnly = r.options[OwnersOnly], r.options[AutoJoin], r.repliesOnly(v.viewer)
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.count(t, v.mark())
+			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private) // see announce
 		}
 		return sum
 	}

@@ -111,6 +111,8 @@ func (r *Reply) lines() int {
 		return len(r.Settings.Settings)
 	case r.Actions != nil:
 		return len(r.Actions.Actions)
+	case r.Choices != nil:
+		return len(r.Choices.List)
 	case r.Hooks != nil:
 		return len(r.Hooks.Hooks)
 	case r.Erased != nil:

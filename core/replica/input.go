@@ -272,6 +272,8 @@ type Reply struct {
 	Actions *ActionList   // ListActions
 
 	Hooks *HookList // ListHooks
+
+	Choices *ChoiceList // ListChoices
 }
 
 // Page is a page of names in key order.
@@ -320,7 +322,7 @@ type Push struct {
 	// A Push with one of these is no event either. See Attach.Live.
 	Activity      *ActivityChange
 	Typist        *Typist
-	NotifyChanged bool // the answer to ShowNotify has changed
+	NotifyChanged bool // the answer to ShowNotify or ListChoices has changed
 	Erased        bool // that to ListErased may have changed, or a retention has
 }
 

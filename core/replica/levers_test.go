@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -252,6 +253,14 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			return a.ask(ada, uploadOf("b"))
 		}},
 		{"E_BAD_NOTIFY_SETTING", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetNotify{Parts: 255}) }},
+		{"E_BAD_CHOICE", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.SetChoice{}) }},
+		{"E_TOO_MANY_CHOICES", true, nil, func(a *alone) (r replica.Reply) {
+			ada := newest(a)
+			for i := range chat.MaxChoices + 1 {
+				r = a.do(ada, chat.SetChoice{Key: fmt.Sprint(i), Value: "1"})
+			}
+			return r
+		}},
 		{"E_BAD_SUBSCRIPTION", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Subscribe{}) }},
 		{"E_PUSH_HOST", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), subscription("https://push.test/a")) }},
 		{"E_PUSH_OFF", true, nil, func(a *alone) replica.Reply {

@@ -23,7 +23,7 @@ var queries = []Query{
 	List{}, History{}, Whoami{}, ListBlocked{}, Search{},
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
 	ListDevices{}, ListAccounts{}, ListAllRooms{}, ListSettings{},
-	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{},
+	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
 	ListHooks{}, Post{}, ImportMessages{},
 	Barrier{}, Require{}, Operate{}, Change{},

@@ -130,7 +130,7 @@ func (v *conversations) sort(calls []*call, all *partitions) {
 
 // mayWriteNotice says that a command writes a notice if it changes anything. Its answer does not say whether it did.
 func (c *call) mayWriteNotice() bool {
-	return c.inRoom(lin.RoomRename, lin.RoomUnarchive, lin.RoomShare, lin.RoomHide)
+	return c.inRoom(lin.RoomRename, lin.RoomUnarchive, lin.RoomShare, lin.RoomHide, lin.RoomOwnersOnly, lin.RoomAllWrite)
 }
 
 // operation translates a call. It must get the calls in their order.

@@ -39,6 +39,13 @@ func Command(cmd chat.Command) lin.Event {
 		return changeRoom(c)
 	case chat.ConfigureRoom:
 		return configureRoom(c)
+	case chat.SetRoomOption:
+		if c.Option == chat.OwnersOnly {
+			return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomOwnersOnly, lin.RoomAllWrite)})
+		}
+		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)}) // an unknown option is refused alike
+	case chat.SetChoice:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: "set-choice"}
 	case chat.React:
 		return in(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnreact, lin.RoomReact), Seq: c.Seq, Body: c.Emoji})
 	case chat.Pin:

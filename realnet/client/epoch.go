@@ -35,6 +35,8 @@ func (c *Client) Kept(epoch uint64) uint64 {
 // cannot be undone: it destroys, or lets others read.
 func boundToHistory(cmd chat.Command) bool {
 	switch c := cmd.(type) {
+	case chat.SetRoomOption:
+		return c.Room.ID != 0
 	case chat.ConfigureRoom:
 		return c.Room.ID != 0
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,

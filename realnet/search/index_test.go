@@ -164,6 +164,9 @@ func TestEveryScript(t *testing.T) {
 		{"new\U0001fae9\U0001faea 1️⃣ #⃣ *️⃣ 🏽", "\U0001fae9|\U0001faea\ufe0f|new|1⃣|#️⃣|*️⃣|🏽", "2️⃣|\U0001faeb"},
 		{"🇸🇩🇪🇸 👩🏽\u200d💻 🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇪🇸|👩\u200d💻|💻|🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇩🇪|🏴\U000e0067\U000e0062\U000e0073\U000e007f"},
 		{"bitte roll back jetzt", "„roll back“|«roll back»|rol＊", "„back roll“"},
+		{"shipped :tada: today :+1::skin-tone-3::flag-de: :woman_technologist: :tm:",
+			`🎉|:tada:|:party_popper:|tada|"shipped 🎉 today"|"shipped tada"|👍|:thumbsup:|🇩🇪|™|` + "👩\u200d💻", `"today 🎉"|"tm shipped"`},
+		{"done 🎉 👍🏽 ✅ 12:100:5 a::key::b :nosuch:", `:tada:|"done :tada:"|:+1:|:white_check_mark:|:nosuch:`, "tada|💯|🔑"},
 	} {
 		m := f.say("ada", "ada", c.body)
 		for query := range strings.SplitSeq(c.found, "|") {

@@ -158,6 +158,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetSettings(); v != nil {
 		b = append(appendSettingsReplyJSON(append(b, `"settings":`...), v), ',')
 	}
+	if v := m.GetChoices(); v != nil {
+		b = append(appendChoiceListJSON(append(b, `"choices":`...), v), ',')
+	}
 	if v := m.GetPeople(); v != nil {
 		b = append(appendPeopleJSON(append(b, `"people":`...), v), ',')
 	}
@@ -210,6 +213,8 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(strconv.AppendUint(append(b, `"minPassword":`...), uint64(m.GetMinPassword()), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"inviteOnly":`...), m.GetInviteOnly()), ',')
 	b = append(appendText(append(b, `"contact":`...), m.GetContact()), ',')
+	b = append(appendText(append(b, `"teamName":`...), m.GetTeamName()), ',')
+	b = append(strconv.AppendBool(append(b, `"editAlways":`...), m.GetEditAlways()), ',')
 	b = append(strconv.AppendUint(append(b, `"maxQueue":`...), m.GetMaxQueue(), 10), ',')
 	return closeJSON(b, '}')
 }
@@ -283,6 +288,10 @@ func appendSummaryJSON(b []byte, m *wire.Summary) []byte {
 	b = append(strconv.AppendUint(append(b, `"unreadReplies":`...), m.GetUnreadReplies(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"group":`...), m.GetGroup()), ',')
 	b = append(strconv.AppendBool(append(b, `"sharedHistory":`...), m.GetSharedHistory()), ',')
+	b = append(strconv.AppendBool(append(b, `"ownersOnly":`...), m.GetOwnersOnly()), ',')
+	b = append(strconv.AppendBool(append(b, `"autoJoin":`...), m.GetAutoJoin()), ',')
+	b = append(strconv.AppendBool(append(b, `"repliesOnly":`...), m.GetRepliesOnly()), ',')
+	b = append(strconv.AppendBool(append(b, `"added":`...), m.GetAdded()), ',')
 	b = append(strconv.AppendUint(append(b, `"erased":`...), m.GetErased(), 10), ',')
 	b = append(strconv.AppendInt(append(b, `"retentionSec":`...), m.GetRetentionSec(), 10), ',')
 	return closeJSON(b, '}')
@@ -459,6 +468,16 @@ func appendSettingsReplyJSON(b []byte, m *wire.SettingsReply) []byte {
 	b = append(b, `"settings":[`...)
 	for _, v := range m.GetSettings() {
 		b = append(appendSettingJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
+func appendChoiceListJSON(b []byte, m *wire.ChoiceList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendChoiceJSON(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
@@ -681,6 +700,13 @@ func appendSettingJSON(b []byte, m *wire.Setting) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendChoiceJSON(b []byte, m *wire.Choice) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"key":`...), m.GetKey()), ',')
+	b = append(appendText(append(b, `"value":`...), m.GetValue()), ',')
+	return closeJSON(b, '}')
+}
+
 func appendPersonJSON(b []byte, m *wire.Person) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
@@ -704,6 +730,7 @@ func appendNotifySettingsJSON(b []byte, m *wire.NotifySettings) []byte {
 	b = append(appendText(append(b, `"zone":`...), m.GetZone()), ',')
 	b = append(strconv.AppendInt(append(b, `"offsetMin":`...), m.GetOffsetMin(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"hideText":`...), m.GetHideText()), ',')
+	b = append(strconv.AppendUint(append(b, `"quietDays":`...), uint64(m.GetQuietDays()), 10), ',')
 	return closeJSON(b, '}')
 }
 

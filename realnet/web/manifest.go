@@ -3,6 +3,7 @@ package web
 // What a browser needs to install the page: the manifest and its icons. They belong to no version, and the page starts without them.
 
 import (
+	"cmp"
 	"embed"
 	"encoding/json"
 	"net/http"
@@ -30,9 +31,10 @@ func iconFiles() map[string]string {
 	return byPath
 }
 
-// manifest needs no sign-in. It tells the cluster's name, as the form for signing in does.
+// manifest needs no sign-in. It tells the team's name, as the form for signing in does.
 func (h *handler) manifest(w http.ResponseWriter, r *http.Request) {
-	newFile("application/manifest+json", manifestOf(h.gateway.Hello().GetClusterName())).serve(w, r, "no-cache")
+	hello := h.gateway.Hello()
+	newFile("application/manifest+json", manifestOf(cmp.Or(hello.GetPolicy().GetTeamName(), hello.GetClusterName()))).serve(w, r, "no-cache")
 }
 
 func manifestOf(cluster string) []byte {

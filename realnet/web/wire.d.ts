@@ -86,6 +86,9 @@ declare namespace Sent {
     listMessages: ListMessages;
     listPeople: ListPeople;
     typing: Typing;
+    setRoomOption: SetRoomOption;
+    setChoice: SetChoice;
+    listChoices: ListChoices;
     dropFile: DropFile;
     setPhoto: SetPhoto;
     setNotify: SetNotify;
@@ -397,6 +400,24 @@ declare namespace Sent {
     root?: number | `${bigint}`;
   };
 
+  type SetRoomOption = {
+    room?: Where;
+    option?: RoomOption;
+    on?: boolean;
+  };
+
+  type RoomOption =
+    | 'ROOM_OPTION_UNSPECIFIED'
+    | 'ROOM_OPTION_OWNERS_ONLY'
+    | 'ROOM_OPTION_AUTO_JOIN';
+
+  type SetChoice = {
+    key?: string;
+    value?: string;
+  };
+
+  type ListChoices = Record<string, never>;
+
   type DropFile = {
     file?: number | `${bigint}`;
   };
@@ -417,6 +438,7 @@ declare namespace Sent {
     zone?: string;
     offsetMin?: number | `${bigint}`;
     hideText?: boolean;
+    quietDays?: number;
   };
 
   type SetNotifyLevel = {
@@ -608,6 +630,8 @@ declare namespace Received {
     minPassword: number;
     inviteOnly: boolean;
     contact: string;
+    teamName: string;
+    editAlways: boolean;
     maxQueue: number;
   };
 
@@ -746,6 +770,10 @@ declare namespace Received {
     unreadReplies: number;
     group: boolean;
     sharedHistory: boolean;
+    ownersOnly: boolean;
+    autoJoin: boolean;
+    repliesOnly: boolean;
+    added: boolean;
     erased: number;
     retentionSec: number;
   };
@@ -788,6 +816,7 @@ declare namespace Received {
     accounts?: AccountsReply;
     rooms?: RoomList;
     settings?: SettingsReply;
+    choices?: ChoiceList;
     people?: People;
     notify?: NotifyState;
     erased?: ErasedList;
@@ -953,6 +982,15 @@ declare namespace Received {
     meaning: string;
   };
 
+  type ChoiceList = {
+    list: Array<Choice>;
+  };
+
+  type Choice = {
+    key: string;
+    value: string;
+  };
+
   type People = {
     list: Array<Person>;
     more: boolean;
@@ -988,6 +1026,7 @@ declare namespace Received {
     zone: string;
     offsetMin: number;
     hideText: boolean;
+    quietDays: number;
   };
 
   type ConversationLevel = {

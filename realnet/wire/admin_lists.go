@@ -29,6 +29,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Reports, err = decodeReports(w.Reports)
 	case w.Actions != nil:
 		r.Actions, err = decodeActions(w.Actions)
+	case w.Choices != nil:
+		r.Choices, err = decodeChoices(w.Choices)
 	case w.Hooks != nil:
 		r.Hooks, err = decodeHooks(w.Hooks)
 	}

@@ -65,6 +65,16 @@ var conversationRows = []*callRow{
 		},
 	),
 	call(
+		func(c chat.SetRoomOption) *Call_SetRoomOption {
+			return &Call_SetRoomOption{&SetRoomOption{Room: encodeWhere(c.Room), Option: RoomOption(c.Option), On: c.On}}
+		},
+		func(w *Call) (chat.SetRoomOption, error) {
+			m := w.GetSetRoomOption()
+			return chat.SetRoomOption{Room: decodeWhere(m.GetRoom()), Option: chat.RoomOption(enumByte(m.GetOption())), On: m.GetOn()}, nil
+		},
+		func(c chat.SetRoomOption) error { return text("room", c.Room.Name) },
+	),
+	call(
 		func(c chat.ConfigureRoom) *Call_ConfigureRoom {
 			return &Call_ConfigureRoom{&ConfigureRoom{Op: ConfigureOp(c.Op), Room: encodeWhere(c.Room), Name: c.Name}}
 		},

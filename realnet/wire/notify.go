@@ -74,14 +74,14 @@ var notifyRows = []*callRow{
 func encodeNotifySettings(s chat.NotifySettings) *NotifySettings {
 	return &NotifySettings{
 		PausedUntil: s.PausedUntil, QuietFrom: uint32(minutes(s.QuietFrom)), QuietTo: uint32(minutes(s.QuietTo)),
-		Zone: s.Zone, OffsetMin: int64(s.OffsetMin), HideText: s.HideText,
+		Zone: s.Zone, OffsetMin: int64(s.OffsetMin), HideText: s.HideText, QuietDays: uint32(s.QuietDays),
 	}
 }
 
 func decodeNotifySettings(w *NotifySettings) chat.NotifySettings {
 	return chat.NotifySettings{
 		PausedUntil: w.GetPausedUntil(), QuietFrom: minutes(w.GetQuietFrom()), QuietTo: minutes(w.GetQuietTo()),
-		Zone: w.GetZone(), OffsetMin: minutes(w.GetOffsetMin()), HideText: w.GetHideText(),
+		Zone: w.GetZone(), OffsetMin: minutes(w.GetOffsetMin()), HideText: w.GetHideText(), QuietDays: enumByte(w.GetQuietDays()),
 	}
 }
 

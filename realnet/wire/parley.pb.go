@@ -275,6 +275,55 @@ func (ConfigureOp) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{3}
 }
 
+type RoomOption int32
+
+const (
+	RoomOption_ROOM_OPTION_UNSPECIFIED RoomOption = 0
+	RoomOption_ROOM_OPTION_OWNERS_ONLY RoomOption = 1
+	RoomOption_ROOM_OPTION_AUTO_JOIN   RoomOption = 2
+)
+
+// Enum value maps for RoomOption.
+var (
+	RoomOption_name = map[int32]string{
+		0: "ROOM_OPTION_UNSPECIFIED",
+		1: "ROOM_OPTION_OWNERS_ONLY",
+		2: "ROOM_OPTION_AUTO_JOIN",
+	}
+	RoomOption_value = map[string]int32{
+		"ROOM_OPTION_UNSPECIFIED": 0,
+		"ROOM_OPTION_OWNERS_ONLY": 1,
+		"ROOM_OPTION_AUTO_JOIN":   2,
+	}
+)
+
+func (x RoomOption) Enum() *RoomOption {
+	p := new(RoomOption)
+	*p = x
+	return p
+}
+
+func (x RoomOption) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RoomOption) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[4].Descriptor()
+}
+
+func (RoomOption) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[4]
+}
+
+func (x RoomOption) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RoomOption.Descriptor instead.
+func (RoomOption) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{4}
+}
+
 type ListKind int32
 
 const (
@@ -314,11 +363,11 @@ func (x ListKind) String() string {
 }
 
 func (ListKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[4].Descriptor()
+	return file_parley_proto_enumTypes[5].Descriptor()
 }
 
 func (ListKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[4]
+	return &file_parley_proto_enumTypes[5]
 }
 
 func (x ListKind) Number() protoreflect.EnumNumber {
@@ -327,7 +376,7 @@ func (x ListKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ListKind.Descriptor instead.
 func (ListKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{4}
+	return file_parley_proto_rawDescGZIP(), []int{5}
 }
 
 type Class int32
@@ -366,11 +415,11 @@ func (x Class) String() string {
 }
 
 func (Class) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[5].Descriptor()
+	return file_parley_proto_enumTypes[6].Descriptor()
 }
 
 func (Class) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[5]
+	return &file_parley_proto_enumTypes[6]
 }
 
 func (x Class) Number() protoreflect.EnumNumber {
@@ -379,7 +428,7 @@ func (x Class) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Class.Descriptor instead.
 func (Class) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{5}
+	return file_parley_proto_rawDescGZIP(), []int{6}
 }
 
 type EventKind int32
@@ -439,11 +488,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[6].Descriptor()
+	return file_parley_proto_enumTypes[7].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[6]
+	return &file_parley_proto_enumTypes[7]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -452,7 +501,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{7}
 }
 
 type Why int32
@@ -506,11 +555,11 @@ func (x Why) String() string {
 }
 
 func (Why) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[7].Descriptor()
+	return file_parley_proto_enumTypes[8].Descriptor()
 }
 
 func (Why) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[7]
+	return &file_parley_proto_enumTypes[8]
 }
 
 func (x Why) Number() protoreflect.EnumNumber {
@@ -519,7 +568,7 @@ func (x Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Why.Descriptor instead.
 func (Why) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 type Role int32
@@ -558,11 +607,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[8].Descriptor()
+	return file_parley_proto_enumTypes[9].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[8]
+	return &file_parley_proto_enumTypes[9]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -571,7 +620,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 type NotifyLevel int32
@@ -610,11 +659,11 @@ func (x NotifyLevel) String() string {
 }
 
 func (NotifyLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[9].Descriptor()
+	return file_parley_proto_enumTypes[10].Descriptor()
 }
 
 func (NotifyLevel) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[9]
+	return &file_parley_proto_enumTypes[10]
 }
 
 func (x NotifyLevel) Number() protoreflect.EnumNumber {
@@ -623,7 +672,7 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 type PreviewKind int32
@@ -662,11 +711,11 @@ func (x PreviewKind) String() string {
 }
 
 func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[10].Descriptor()
+	return file_parley_proto_enumTypes[11].Descriptor()
 }
 
 func (PreviewKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[10]
+	return &file_parley_proto_enumTypes[11]
 }
 
 func (x PreviewKind) Number() protoreflect.EnumNumber {
@@ -675,7 +724,7 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 type MeetRequest struct {
@@ -3621,6 +3670,9 @@ type Call struct {
 	//	*Call_ListMessages
 	//	*Call_ListPeople
 	//	*Call_Typing
+	//	*Call_SetRoomOption
+	//	*Call_SetChoice
+	//	*Call_ListChoices
 	//	*Call_DropFile
 	//	*Call_SetPhoto
 	//	*Call_SetNotify
@@ -4195,6 +4247,33 @@ func (x *Call) GetTyping() *Typing {
 	return nil
 }
 
+func (x *Call) GetSetRoomOption() *SetRoomOption {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetRoomOption); ok {
+			return x.SetRoomOption
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSetChoice() *SetChoice {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetChoice); ok {
+			return x.SetChoice
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListChoices() *ListChoices {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListChoices); ok {
+			return x.ListChoices
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetDropFile() *DropFile {
 	if x != nil {
 		if x, ok := x.What.(*Call_DropFile); ok {
@@ -4612,6 +4691,18 @@ type Call_Typing struct {
 	Typing *Typing `protobuf:"bytes,218,opt,name=typing,proto3,oneof"`
 }
 
+type Call_SetRoomOption struct {
+	SetRoomOption *SetRoomOption `protobuf:"bytes,370,opt,name=set_room_option,json=setRoomOption,proto3,oneof"`
+}
+
+type Call_SetChoice struct {
+	SetChoice *SetChoice `protobuf:"bytes,371,opt,name=set_choice,json=setChoice,proto3,oneof"`
+}
+
+type Call_ListChoices struct {
+	ListChoices *ListChoices `protobuf:"bytes,372,opt,name=list_choices,json=listChoices,proto3,oneof"`
+}
+
 type Call_DropFile struct {
 	DropFile *DropFile `protobuf:"bytes,230,opt,name=drop_file,json=dropFile,proto3,oneof"`
 }
@@ -4805,6 +4896,12 @@ func (*Call_ListMessages) isCall_What() {}
 func (*Call_ListPeople) isCall_What() {}
 
 func (*Call_Typing) isCall_What() {}
+
+func (*Call_SetRoomOption) isCall_What() {}
+
+func (*Call_SetChoice) isCall_What() {}
+
+func (*Call_ListChoices) isCall_What() {}
 
 func (*Call_DropFile) isCall_What() {}
 
@@ -7444,6 +7541,10 @@ type Summary struct {
 	UnreadReplies uint64                 `protobuf:"varint,210,opt,name=unread_replies,json=unreadReplies,proto3" json:"unread_replies,omitempty"` // of unread, so many are shown only in threads
 	Group         bool                   `protobuf:"varint,211,opt,name=group,proto3" json:"group,omitempty"`
 	SharedHistory bool                   `protobuf:"varint,212,opt,name=shared_history,json=sharedHistory,proto3" json:"shared_history,omitempty"`
+	OwnersOnly    bool                   `protobuf:"varint,140,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"`
+	AutoJoin      bool                   `protobuf:"varint,141,opt,name=auto_join,json=autoJoin,proto3" json:"auto_join,omitempty"`
+	RepliesOnly   bool                   `protobuf:"varint,142,opt,name=replies_only,json=repliesOnly,proto3" json:"replies_only,omitempty"`    // owners_only keeps this account from beginning messages
+	Added         bool                   `protobuf:"varint,143,opt,name=added,proto3" json:"added,omitempty"`                                   // by somebody else, and it has read nothing since
 	Erased        uint64                 `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                 // the messages up to here are erased for everybody
 	RetentionSec  int64                  `protobuf:"varint,271,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // the one in force; 0: none
 	unknownFields protoimpl.UnknownFields
@@ -7602,6 +7703,34 @@ func (x *Summary) GetGroup() bool {
 func (x *Summary) GetSharedHistory() bool {
 	if x != nil {
 		return x.SharedHistory
+	}
+	return false
+}
+
+func (x *Summary) GetOwnersOnly() bool {
+	if x != nil {
+		return x.OwnersOnly
+	}
+	return false
+}
+
+func (x *Summary) GetAutoJoin() bool {
+	if x != nil {
+		return x.AutoJoin
+	}
+	return false
+}
+
+func (x *Summary) GetRepliesOnly() bool {
+	if x != nil {
+		return x.RepliesOnly
+	}
+	return false
+}
+
+func (x *Summary) GetAdded() bool {
+	if x != nil {
+		return x.Added
 	}
 	return false
 }
@@ -8126,6 +8255,251 @@ func (x *ConfigureRoom) GetName() string {
 	return ""
 }
 
+// SetRoomOption, SetChoice and ListChoices need feature level 8.
+type SetRoomOption struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Option        RoomOption             `protobuf:"varint,2,opt,name=option,proto3,enum=parley.v1.RoomOption" json:"option,omitempty"`
+	On            bool                   `protobuf:"varint,3,opt,name=on,proto3" json:"on,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRoomOption) Reset() {
+	*x = SetRoomOption{}
+	mi := &file_parley_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRoomOption) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRoomOption) ProtoMessage() {}
+
+func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
+func (*SetRoomOption) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *SetRoomOption) GetRoom() *Where {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+func (x *SetRoomOption) GetOption() RoomOption {
+	if x != nil {
+		return x.Option
+	}
+	return RoomOption_ROOM_OPTION_UNSPECIFIED
+}
+
+func (x *SetRoomOption) GetOn() bool {
+	if x != nil {
+		return x.On
+	}
+	return false
+}
+
+type SetChoice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"` // empty: the choice is removed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetChoice) Reset() {
+	*x = SetChoice{}
+	mi := &file_parley_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetChoice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetChoice) ProtoMessage() {}
+
+func (x *SetChoice) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
+func (*SetChoice) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *SetChoice) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SetChoice) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+type ListChoices struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListChoices) Reset() {
+	*x = ListChoices{}
+	mi := &file_parley_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListChoices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListChoices) ProtoMessage() {}
+
+func (x *ListChoices) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
+func (*ListChoices) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{94}
+}
+
+type ChoiceList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*Choice              `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChoiceList) Reset() {
+	*x = ChoiceList{}
+	mi := &file_parley_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChoiceList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChoiceList) ProtoMessage() {}
+
+func (x *ChoiceList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
+func (*ChoiceList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *ChoiceList) GetList() []*Choice {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+type Choice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Choice) Reset() {
+	*x = Choice{}
+	mi := &file_parley_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Choice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Choice) ProtoMessage() {}
+
+func (x *Choice) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Choice.ProtoReflect.Descriptor instead.
+func (*Choice) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *Choice) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Choice) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
 // ListMessages is answered with Found.
 type ListMessages struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8139,7 +8513,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8151,7 +8525,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8164,7 +8538,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -8206,7 +8580,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8218,7 +8592,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8231,7 +8605,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -8265,7 +8639,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8277,7 +8651,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8290,7 +8664,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *People) GetList() []*Person {
@@ -8325,7 +8699,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8337,7 +8711,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8350,7 +8724,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -8433,7 +8807,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8445,7 +8819,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8458,7 +8832,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -8487,7 +8861,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8499,7 +8873,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8512,7 +8886,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -8562,7 +8936,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8574,7 +8948,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8587,7 +8961,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -8672,7 +9046,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8684,7 +9058,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8697,7 +9071,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -8739,7 +9113,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8751,7 +9125,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8764,7 +9138,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -8810,7 +9184,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8822,7 +9196,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8835,7 +9209,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -8942,7 +9316,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8954,7 +9328,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8967,7 +9341,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -9007,7 +9381,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9019,7 +9393,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9032,7 +9406,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -9056,7 +9430,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9068,7 +9442,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9081,7 +9455,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -9143,7 +9517,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9155,7 +9529,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9168,7 +9542,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -9280,7 +9654,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9292,7 +9666,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9305,7 +9679,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -9334,7 +9708,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9346,7 +9720,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9359,7 +9733,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Member) GetId() uint64 {
@@ -9393,6 +9767,8 @@ type Policy struct {
 	MinPassword        uint32                 `protobuf:"varint,5,opt,name=min_password,json=minPassword,proto3" json:"min_password,omitempty"` // characters of a new one
 	InviteOnly         bool                   `protobuf:"varint,6,opt,name=invite_only,json=inviteOnly,proto3" json:"invite_only,omitempty"`    // a signup needs an invite
 	Contact            string                 `protobuf:"bytes,140,opt,name=contact,proto3" json:"contact,omitempty"`                           // whom to ask for a reset link, as an administrator wrote it; may be empty
+	TeamName           string                 `protobuf:"bytes,141,opt,name=team_name,json=teamName,proto3" json:"team_name,omitempty"`         // may be empty
+	EditAlways         bool                   `protobuf:"varint,142,opt,name=edit_always,json=editAlways,proto3" json:"edit_always,omitempty"`  // authors may edit at any age
 	MaxQueue           uint64                 `protobuf:"varint,300,opt,name=max_queue,json=maxQueue,proto3" json:"max_queue,omitempty"`        // events that may wait for a device's acknowledgement
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -9400,7 +9776,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9412,7 +9788,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9425,7 +9801,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -9477,6 +9853,20 @@ func (x *Policy) GetContact() string {
 	return ""
 }
 
+func (x *Policy) GetTeamName() string {
+	if x != nil {
+		return x.TeamName
+	}
+	return ""
+}
+
+func (x *Policy) GetEditAlways() bool {
+	if x != nil {
+		return x.EditAlways
+	}
+	return false
+}
+
 func (x *Policy) GetMaxQueue() uint64 {
 	if x != nil {
 		return x.MaxQueue
@@ -9511,6 +9901,7 @@ type Reply struct {
 	Accounts      *AccountsReply         `protobuf:"bytes,141,opt,name=accounts,proto3" json:"accounts,omitempty"`             // list_accounts
 	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                   // ListAllRooms
 	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`             // list_settings
+	Choices       *ChoiceList            `protobuf:"bytes,144,opt,name=choices,proto3" json:"choices,omitempty"`               // ListChoices
 	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                 // ListPeople
 	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                 // ShowNotify
 	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                 // ListErased
@@ -9524,7 +9915,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9536,7 +9927,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9549,7 +9940,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -9720,6 +10111,13 @@ func (x *Reply) GetSettings() *SettingsReply {
 	return nil
 }
 
+func (x *Reply) GetChoices() *ChoiceList {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
 func (x *Reply) GetPeople() *People {
 	if x != nil {
 		return x.People
@@ -9794,7 +10192,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9806,7 +10204,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9819,7 +10217,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Result) GetCode() string {
@@ -9945,7 +10343,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9957,7 +10355,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9970,7 +10368,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Page) GetNames() []string {
@@ -10008,7 +10406,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10020,7 +10418,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10033,7 +10431,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -10137,7 +10535,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10149,7 +10547,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10162,7 +10560,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -10255,7 +10653,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10267,7 +10665,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10280,7 +10678,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -10426,7 +10824,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10438,7 +10836,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10451,7 +10849,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -10526,7 +10924,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10538,7 +10936,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10551,7 +10949,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -10622,7 +11020,7 @@ type Push struct {
 	Check         uint64                 `protobuf:"varint,14,opt,name=check,proto3" json:"check,omitempty"`                                       // as in Reply
 	Activity      *ActivityChange        `protobuf:"bytes,210,opt,name=activity,proto3" json:"activity,omitempty"`                                 // instead of an event
 	Typist        *Typist                `protobuf:"bytes,211,opt,name=typist,proto3" json:"typist,omitempty"`                                     // instead of an event
-	NotifyChanged bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"` // instead of an event: the answer to ShowNotify has changed
+	NotifyChanged bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"` // instead of an event: the answer to ShowNotify or ListChoices has changed
 	Erased        bool                   `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                    // instead of an event: the answer to ListErased may have changed, or a retention has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -10630,7 +11028,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10642,7 +11040,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10655,7 +11053,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -10799,7 +11197,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10811,7 +11209,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10824,7 +11222,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -10878,7 +11276,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10890,7 +11288,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10903,7 +11301,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -10975,7 +11373,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10987,7 +11385,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11000,7 +11398,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -11385,7 +11783,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11397,7 +11795,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11410,7 +11808,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -11447,7 +11845,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11459,7 +11857,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11472,7 +11870,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -11526,7 +11924,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11538,7 +11936,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11551,7 +11949,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -11614,7 +12012,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11626,7 +12024,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11639,7 +12037,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -11678,7 +12076,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11690,7 +12088,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11703,7 +12101,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -11810,7 +12208,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11822,7 +12220,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11835,7 +12233,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -11874,7 +12272,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11886,7 +12284,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11899,7 +12297,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 type UpgradeRequest struct {
@@ -11910,7 +12308,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11922,7 +12320,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11935,7 +12333,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 type UpgradeReply struct {
@@ -11947,7 +12345,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11959,7 +12357,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11972,7 +12370,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -11993,7 +12391,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12005,7 +12403,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12018,7 +12416,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -12048,7 +12446,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12060,7 +12458,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12073,7 +12471,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -12119,7 +12517,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12131,7 +12529,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12144,7 +12542,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *File) GetKey() string {
@@ -12205,7 +12603,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12217,7 +12615,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12230,7 +12628,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -12249,7 +12647,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12261,7 +12659,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12274,7 +12672,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -12297,7 +12695,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12309,7 +12707,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12322,7 +12720,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -12371,7 +12769,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12383,7 +12781,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12396,7 +12794,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -12431,7 +12829,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12443,7 +12841,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12456,7 +12854,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -12485,7 +12883,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12497,7 +12895,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12510,7 +12908,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -12553,7 +12951,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12565,7 +12963,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12578,7 +12976,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -12612,7 +13010,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12624,7 +13022,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12637,7 +13035,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -12663,7 +13061,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12675,7 +13073,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12688,7 +13086,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -12716,7 +13114,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12728,7 +13126,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12741,7 +13139,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -12817,7 +13215,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12829,7 +13227,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12842,7 +13240,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -12884,7 +13282,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12896,7 +13294,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12909,7 +13307,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -13028,7 +13426,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13040,7 +13438,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13053,7 +13451,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -13081,7 +13479,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13093,7 +13491,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13106,7 +13504,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -13139,7 +13537,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13151,7 +13549,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13164,7 +13562,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -13183,7 +13581,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13195,7 +13593,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13208,7 +13606,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -13229,7 +13627,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13241,7 +13639,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13254,7 +13652,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -13288,7 +13686,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13300,7 +13698,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13313,7 +13711,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -13339,7 +13737,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13351,7 +13749,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13364,7 +13762,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -13382,7 +13780,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13394,7 +13792,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13407,7 +13805,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 type OutsideReply struct {
@@ -13424,7 +13822,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13436,7 +13834,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13449,7 +13847,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -13502,13 +13900,14 @@ type NotifySettings struct {
 	Zone          string                 `protobuf:"bytes,4,opt,name=zone,proto3" json:"zone,omitempty"`                             // an IANA name
 	OffsetMin     int64                  `protobuf:"varint,5,opt,name=offset_min,json=offsetMin,proto3" json:"offset_min,omitempty"` // east of UTC, for a server that does not know the zone
 	HideText      bool                   `protobuf:"varint,6,opt,name=hide_text,json=hideText,proto3" json:"hide_text,omitempty"`
+	QuietDays     uint32                 `protobuf:"varint,140,opt,name=quiet_days,json=quietDays,proto3" json:"quiet_days,omitempty"` // bit 0: all of Sunday is quiet; bit 1: Monday; and so on. It needs feature level 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13520,7 +13919,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13533,7 +13932,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -13578,9 +13977,16 @@ func (x *NotifySettings) GetHideText() bool {
 	return false
 }
 
+func (x *NotifySettings) GetQuietDays() uint32 {
+	if x != nil {
+		return x.QuietDays
+	}
+	return 0
+}
+
 type SetNotify struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Parts         uint32                 `protobuf:"varint,1,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: paused_until, 2: the quiet hours with zone and offset_min, 4: hide_text
+	Parts         uint32                 `protobuf:"varint,1,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: paused_until, 2: the quiet hours with quiet_days, zone and offset_min, 4: hide_text
 	Settings      *NotifySettings        `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -13588,7 +13994,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13600,7 +14006,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13613,7 +14019,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -13640,7 +14046,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13652,7 +14058,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13665,7 +14071,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -13691,7 +14097,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13703,7 +14109,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13716,7 +14122,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -13733,7 +14139,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13745,7 +14151,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13758,7 +14164,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -13804,7 +14210,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13816,7 +14222,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13829,7 +14235,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 type ShowNotify struct {
@@ -13840,7 +14246,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13852,7 +14258,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13865,7 +14271,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -13877,7 +14283,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13889,7 +14295,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13902,7 +14308,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 type NotifyState struct {
@@ -13920,7 +14326,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13932,7 +14338,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13945,7 +14351,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -14007,7 +14413,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14019,7 +14425,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14032,7 +14438,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -14061,7 +14467,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14073,7 +14479,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14086,7 +14492,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -14133,7 +14539,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14145,7 +14551,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14158,7 +14564,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -14220,7 +14626,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14232,7 +14638,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14245,7 +14651,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -14273,7 +14679,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14285,7 +14691,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14298,7 +14704,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -14332,7 +14738,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14344,7 +14750,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14357,7 +14763,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -14384,7 +14790,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14396,7 +14802,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14409,7 +14815,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -14436,7 +14842,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14448,7 +14854,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14461,7 +14867,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 type EraseUser struct {
@@ -14474,7 +14880,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14486,7 +14892,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14499,7 +14905,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *EraseUser) GetName() string {
@@ -14527,7 +14933,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14539,7 +14945,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14552,7 +14958,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -14585,7 +14991,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14597,7 +15003,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14610,7 +15016,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -14633,7 +15039,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14645,7 +15051,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14658,7 +15064,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -14706,7 +15112,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14718,7 +15124,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14731,7 +15137,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -14760,7 +15166,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14772,7 +15178,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14785,7 +15191,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -14832,7 +15238,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14844,7 +15250,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14857,7 +15263,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -14925,7 +15331,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14937,7 +15343,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14950,7 +15356,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -14971,7 +15377,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14983,7 +15389,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14996,7 +15402,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -15033,7 +15439,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15045,7 +15451,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15058,7 +15464,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -15106,7 +15512,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15118,7 +15524,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15131,7 +15537,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -15158,7 +15564,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15170,7 +15576,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15183,7 +15589,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -15213,7 +15619,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15225,7 +15631,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15238,7 +15644,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -15298,7 +15704,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15310,7 +15716,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15323,7 +15729,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -15422,7 +15828,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15434,7 +15840,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15447,7 +15853,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -15480,7 +15886,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15492,7 +15898,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15505,7 +15911,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -15524,7 +15930,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15536,7 +15942,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15549,7 +15955,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -15568,7 +15974,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15580,7 +15986,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15593,7 +15999,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -15618,7 +16024,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15630,7 +16036,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15643,7 +16049,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -15706,7 +16112,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15718,7 +16124,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15731,7 +16137,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *CreateBot) GetName() string {
@@ -15758,7 +16164,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15770,7 +16176,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15783,7 +16189,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -15811,7 +16217,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15823,7 +16229,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15836,7 +16242,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -15861,7 +16267,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15873,7 +16279,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15886,7 +16292,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 type ImportSiteReply struct {
@@ -15898,7 +16304,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15910,7 +16316,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15923,7 +16329,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -15942,7 +16348,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15954,7 +16360,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15967,7 +16373,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -15990,7 +16396,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16002,7 +16408,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16015,7 +16421,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -16267,7 +16673,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xe9!\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xa4#\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -16336,7 +16742,11 @@ const file_parley_proto_rawDesc = "" +
 	"\rlist_messages\x18\xd8\x01 \x01(\v2\x17.parley.v1.ListMessagesH\x00R\flistMessages\x129\n" +
 	"\vlist_people\x18\xd9\x01 \x01(\v2\x15.parley.v1.ListPeopleH\x00R\n" +
 	"listPeople\x12,\n" +
-	"\x06typing\x18\xda\x01 \x01(\v2\x11.parley.v1.TypingH\x00R\x06typing\x123\n" +
+	"\x06typing\x18\xda\x01 \x01(\v2\x11.parley.v1.TypingH\x00R\x06typing\x12C\n" +
+	"\x0fset_room_option\x18\xf2\x02 \x01(\v2\x18.parley.v1.SetRoomOptionH\x00R\rsetRoomOption\x126\n" +
+	"\n" +
+	"set_choice\x18\xf3\x02 \x01(\v2\x14.parley.v1.SetChoiceH\x00R\tsetChoice\x12<\n" +
+	"\flist_choices\x18\xf4\x02 \x01(\v2\x16.parley.v1.ListChoicesH\x00R\vlistChoices\x123\n" +
 	"\tdrop_file\x18\xe6\x01 \x01(\v2\x13.parley.v1.DropFileH\x00R\bdropFile\x123\n" +
 	"\tset_photo\x18\xe7\x01 \x01(\v2\x13.parley.v1.SetPhotoH\x00R\bsetPhoto\x126\n" +
 	"\n" +
@@ -16543,7 +16953,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"3\n" +
 	"\vListMembers\x12$\n" +
-	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\x92\x04\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\x8d\x05\n" +
 	"\aSummary\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -16564,7 +16974,12 @@ const file_parley_proto_rawDesc = "" +
 	"\barchived\x18\x0f \x01(\bR\barchived\x12&\n" +
 	"\x0eunread_replies\x18\xd2\x01 \x01(\x04R\runreadReplies\x12\x15\n" +
 	"\x05group\x18\xd3\x01 \x01(\bR\x05group\x12&\n" +
-	"\x0eshared_history\x18\xd4\x01 \x01(\bR\rsharedHistory\x12\x17\n" +
+	"\x0eshared_history\x18\xd4\x01 \x01(\bR\rsharedHistory\x12 \n" +
+	"\vowners_only\x18\x8c\x01 \x01(\bR\n" +
+	"ownersOnly\x12\x1c\n" +
+	"\tauto_join\x18\x8d\x01 \x01(\bR\bautoJoin\x12\"\n" +
+	"\freplies_only\x18\x8e\x01 \x01(\bR\vrepliesOnly\x12\x15\n" +
+	"\x05added\x18\x8f\x01 \x01(\bR\x05added\x12\x17\n" +
 	"\x06erased\x18\x8e\x02 \x01(\x04R\x06erased\x12$\n" +
 	"\rretention_sec\x18\x8f\x02 \x01(\x03R\fretentionSec\"H\n" +
 	"\n" +
@@ -16604,7 +17019,21 @@ const file_parley_proto_rawDesc = "" +
 	"\rConfigureRoom\x12&\n" +
 	"\x02op\x18\x01 \x01(\x0e2\x16.parley.v1.ConfigureOpR\x02op\x12$\n" +
 	"\x04room\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"\x87\x01\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"t\n" +
+	"\rSetRoomOption\x12$\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\x12-\n" +
+	"\x06option\x18\x02 \x01(\x0e2\x15.parley.v1.RoomOptionR\x06option\x12\x0e\n" +
+	"\x02on\x18\x03 \x01(\bR\x02on\"3\n" +
+	"\tSetChoice\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\r\n" +
+	"\vListChoices\"3\n" +
+	"\n" +
+	"ChoiceList\x12%\n" +
+	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.ChoiceR\x04list\"0\n" +
+	"\x06Choice\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x87\x01\n" +
 	"\fListMessages\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.parley.v1.ListKindR\x04kind\x12 \n" +
 	"\x02in\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x16\n" +
@@ -16709,7 +17138,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\x8f\x02\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\xcf\x02\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -16720,7 +17149,10 @@ const file_parley_proto_rawDesc = "" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
 	"inviteOnly\x12\x19\n" +
 	"\acontact\x18\x8c\x01 \x01(\tR\acontact\x12\x1c\n" +
-	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\x9f\t\n" +
+	"\tteam_name\x18\x8d\x01 \x01(\tR\bteamName\x12 \n" +
+	"\vedit_always\x18\x8e\x01 \x01(\bR\n" +
+	"editAlways\x12\x1c\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xd1\t\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -16746,7 +17178,8 @@ const file_parley_proto_rawDesc = "" +
 	"\adevices\x18\x8c\x01 \x01(\v2\x15.parley.v1.DeviceListR\adevices\x125\n" +
 	"\baccounts\x18\x8d\x01 \x01(\v2\x18.parley.v1.AccountsReplyR\baccounts\x12*\n" +
 	"\x05rooms\x18\x8e\x01 \x01(\v2\x13.parley.v1.RoomListR\x05rooms\x125\n" +
-	"\bsettings\x18\x8f\x01 \x01(\v2\x18.parley.v1.SettingsReplyR\bsettings\x12*\n" +
+	"\bsettings\x18\x8f\x01 \x01(\v2\x18.parley.v1.SettingsReplyR\bsettings\x120\n" +
+	"\achoices\x18\x90\x01 \x01(\v2\x15.parley.v1.ChoiceListR\achoices\x12*\n" +
 	"\x06people\x18\xd2\x01 \x01(\v2\x11.parley.v1.PeopleR\x06people\x12/\n" +
 	"\x06notify\x18\xfa\x01 \x01(\v2\x16.parley.v1.NotifyStateR\x06notify\x12.\n" +
 	"\x06erased\x18\x8e\x02 \x01(\v2\x15.parley.v1.ErasedListR\x06erased\x124\n" +
@@ -17083,7 +17516,7 @@ const file_parley_proto_rawDesc = "" +
 	"\fbucket_epoch\x18\x03 \x01(\x04R\vbucketEpoch\x12\x16\n" +
 	"\x06domain\x18\x04 \x01(\tR\x06domain\x12)\n" +
 	"\x10domain_inherited\x18\x05 \x01(\bR\x0fdomainInherited\x12&\n" +
-	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\"\xbd\x01\n" +
+	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\"\xdd\x01\n" +
 	"\x0eNotifySettings\x12!\n" +
 	"\fpaused_until\x18\x01 \x01(\x03R\vpausedUntil\x12\x1d\n" +
 	"\n" +
@@ -17092,7 +17525,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x04zone\x18\x04 \x01(\tR\x04zone\x12\x1d\n" +
 	"\n" +
 	"offset_min\x18\x05 \x01(\x03R\toffsetMin\x12\x1b\n" +
-	"\thide_text\x18\x06 \x01(\bR\bhideText\"X\n" +
+	"\thide_text\x18\x06 \x01(\bR\bhideText\x12\x1e\n" +
+	"\n" +
+	"quiet_days\x18\x8c\x01 \x01(\rR\tquietDays\"X\n" +
 	"\tSetNotify\x12\x14\n" +
 	"\x05parts\x18\x01 \x01(\rR\x05parts\x125\n" +
 	"\bsettings\x18\x02 \x01(\v2\x19.parley.v1.NotifySettingsR\bsettings\"`\n" +
@@ -17303,7 +17738,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x16CONFIGURE_OP_FREE_NAME\x10\x02\x12\x1a\n" +
 	"\x16CONFIGURE_OP_UNARCHIVE\x10\x03\x12\x1e\n" +
 	"\x1aCONFIGURE_OP_SHARE_HISTORY\x10\x04\x12\x1d\n" +
-	"\x19CONFIGURE_OP_HIDE_HISTORY\x10\x05*\x86\x01\n" +
+	"\x19CONFIGURE_OP_HIDE_HISTORY\x10\x05*a\n" +
+	"\n" +
+	"RoomOption\x12\x1b\n" +
+	"\x17ROOM_OPTION_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17ROOM_OPTION_OWNERS_ONLY\x10\x01\x12\x19\n" +
+	"\x15ROOM_OPTION_AUTO_JOIN\x10\x02*\x86\x01\n" +
 	"\bListKind\x12\x19\n" +
 	"\x15LIST_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12LIST_KIND_MENTIONS\x10\x01\x12\x1e\n" +
@@ -17403,502 +17843,515 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 197)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 202)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),              // 0: parley.v1.RaftKind
 	(Placement)(0),             // 1: parley.v1.Placement
 	(RoomOp)(0),                // 2: parley.v1.RoomOp
 	(ConfigureOp)(0),           // 3: parley.v1.ConfigureOp
-	(ListKind)(0),              // 4: parley.v1.ListKind
-	(Class)(0),                 // 5: parley.v1.Class
-	(EventKind)(0),             // 6: parley.v1.EventKind
-	(Why)(0),                   // 7: parley.v1.Why
-	(Role)(0),                  // 8: parley.v1.Role
-	(NotifyLevel)(0),           // 9: parley.v1.NotifyLevel
-	(PreviewKind)(0),           // 10: parley.v1.PreviewKind
-	(*MeetRequest)(nil),        // 11: parley.v1.MeetRequest
-	(*MeetReply)(nil),          // 12: parley.v1.MeetReply
-	(*PeerFrame)(nil),          // 13: parley.v1.PeerFrame
-	(*PageNote)(nil),           // 14: parley.v1.PageNote
-	(*PeerChallenge)(nil),      // 15: parley.v1.PeerChallenge
-	(*PeerHello)(nil),          // 16: parley.v1.PeerHello
-	(*Roster)(nil),             // 17: parley.v1.Roster
-	(*JoinRequest)(nil),        // 18: parley.v1.JoinRequest
-	(*JoinReply)(nil),          // 19: parley.v1.JoinReply
-	(*ChangeRequest)(nil),      // 20: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),       // 21: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),            // 22: parley.v1.PeerKey
-	(*PeerSeen)(nil),           // 23: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),        // 24: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),        // 25: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),    // 26: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),    // 27: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),      // 28: parley.v1.SettingsReply
-	(*Setting)(nil),            // 29: parley.v1.Setting
-	(*AccountsRequest)(nil),    // 30: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),      // 31: parley.v1.AccountsReply
-	(*Account)(nil),            // 32: parley.v1.Account
-	(*Missing)(nil),            // 33: parley.v1.Missing
-	(*Entries)(nil),            // 34: parley.v1.Entries
-	(*Digests)(nil),            // 35: parley.v1.Digests
-	(*VoterDigest)(nil),        // 36: parley.v1.VoterDigest
-	(*Refill)(nil),             // 37: parley.v1.Refill
-	(*RaftMessage)(nil),        // 38: parley.v1.RaftMessage
-	(*RaftMark)(nil),           // 39: parley.v1.RaftMark
-	(*Presence)(nil),           // 40: parley.v1.Presence
-	(*HeardItem)(nil),          // 41: parley.v1.HeardItem
-	(*Mark)(nil),               // 42: parley.v1.Mark
-	(*Chunk)(nil),              // 43: parley.v1.Chunk
-	(*ChunkAck)(nil),           // 44: parley.v1.ChunkAck
-	(*ClientFrame)(nil),        // 45: parley.v1.ClientFrame
-	(*Screen)(nil),             // 46: parley.v1.Screen
-	(*ClientHello)(nil),        // 47: parley.v1.ClientHello
-	(*Call)(nil),               // 48: parley.v1.Call
-	(*Signup)(nil),             // 49: parley.v1.Signup
-	(*Login)(nil),              // 50: parley.v1.Login
-	(*Logout)(nil),             // 51: parley.v1.Logout
-	(*Passwd)(nil),             // 52: parley.v1.Passwd
-	(*DeleteAccount)(nil),      // 53: parley.v1.DeleteAccount
-	(*Send)(nil),               // 54: parley.v1.Send
-	(*Void)(nil),               // 55: parley.v1.Void
-	(*List)(nil),               // 56: parley.v1.List
-	(*History)(nil),            // 57: parley.v1.History
-	(*Whoami)(nil),             // 58: parley.v1.Whoami
-	(*Set)(nil),                // 59: parley.v1.Set
-	(*Search)(nil),             // 60: parley.v1.Search
-	(*Found)(nil),              // 61: parley.v1.Found
-	(*Hit)(nil),                // 62: parley.v1.Hit
-	(*Block)(nil),              // 63: parley.v1.Block
-	(*Unblock)(nil),            // 64: parley.v1.Unblock
-	(*ListBlocked)(nil),        // 65: parley.v1.ListBlocked
-	(*CreateInvite)(nil),       // 66: parley.v1.CreateInvite
-	(*SetRole)(nil),            // 67: parley.v1.SetRole
-	(*Suspend)(nil),            // 68: parley.v1.Suspend
-	(*Resume)(nil),             // 69: parley.v1.Resume
-	(*ResetPassword)(nil),      // 70: parley.v1.ResetPassword
-	(*CleanRooms)(nil),         // 71: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),         // 72: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),       // 73: parley.v1.RevokeInvite
-	(*ListInvites)(nil),        // 74: parley.v1.ListInvites
-	(*InviteList)(nil),         // 75: parley.v1.InviteList
-	(*OpenInvite)(nil),         // 76: parley.v1.OpenInvite
-	(*ListDevices)(nil),        // 77: parley.v1.ListDevices
-	(*DeviceList)(nil),         // 78: parley.v1.DeviceList
-	(*Device)(nil),             // 79: parley.v1.Device
-	(*EndDevices)(nil),         // 80: parley.v1.EndDevices
-	(*CreateReset)(nil),        // 81: parley.v1.CreateReset
-	(*UseReset)(nil),           // 82: parley.v1.UseReset
-	(*ListAllRooms)(nil),       // 83: parley.v1.ListAllRooms
-	(*RoomList)(nil),           // 84: parley.v1.RoomList
-	(*RoomOverview)(nil),       // 85: parley.v1.RoomOverview
-	(*Where)(nil),              // 86: parley.v1.Where
-	(*ChangeRoom)(nil),         // 87: parley.v1.ChangeRoom
-	(*Edit)(nil),               // 88: parley.v1.Edit
-	(*Unsend)(nil),             // 89: parley.v1.Unsend
-	(*MarkRead)(nil),           // 90: parley.v1.MarkRead
-	(*ListConversations)(nil),  // 91: parley.v1.ListConversations
-	(*ListRooms)(nil),          // 92: parley.v1.ListRooms
-	(*ListMembers)(nil),        // 93: parley.v1.ListMembers
-	(*Summary)(nil),            // 94: parley.v1.Summary
-	(*RoomMember)(nil),         // 95: parley.v1.RoomMember
-	(*Listing)(nil),            // 96: parley.v1.Listing
-	(*React)(nil),              // 97: parley.v1.React
-	(*Pin)(nil),                // 98: parley.v1.Pin
-	(*Follow)(nil),             // 99: parley.v1.Follow
-	(*MarkThread)(nil),         // 100: parley.v1.MarkThread
-	(*SetProfile)(nil),         // 101: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),      // 102: parley.v1.ConfigureRoom
-	(*ListMessages)(nil),       // 103: parley.v1.ListMessages
-	(*ListPeople)(nil),         // 104: parley.v1.ListPeople
-	(*People)(nil),             // 105: parley.v1.People
-	(*Person)(nil),             // 106: parley.v1.Person
-	(*Typing)(nil),             // 107: parley.v1.Typing
-	(*Typist)(nil),             // 108: parley.v1.Typist
-	(*Activity)(nil),           // 109: parley.v1.Activity
-	(*Reaction)(nil),           // 110: parley.v1.Reaction
-	(*ActivityChange)(nil),     // 111: parley.v1.ActivityChange
-	(*Attach)(nil),             // 112: parley.v1.Attach
-	(*Ack)(nil),                // 113: parley.v1.Ack
-	(*Detach)(nil),             // 114: parley.v1.Detach
-	(*ServerFrame)(nil),        // 115: parley.v1.ServerFrame
-	(*ServerHello)(nil),        // 116: parley.v1.ServerHello
-	(*Ancestor)(nil),           // 117: parley.v1.Ancestor
-	(*Member)(nil),             // 118: parley.v1.Member
-	(*Policy)(nil),             // 119: parley.v1.Policy
-	(*Reply)(nil),              // 120: parley.v1.Reply
-	(*Result)(nil),             // 121: parley.v1.Result
-	(*Page)(nil),               // 122: parley.v1.Page
-	(*Thread)(nil),             // 123: parley.v1.Thread
-	(*Identity)(nil),           // 124: parley.v1.Identity
-	(*Message)(nil),            // 125: parley.v1.Message
-	(*Event)(nil),              // 126: parley.v1.Event
-	(*Attached)(nil),           // 127: parley.v1.Attached
-	(*Push)(nil),               // 128: parley.v1.Push
-	(*Closing)(nil),            // 129: parley.v1.Closing
-	(*StatusRequest)(nil),      // 130: parley.v1.StatusRequest
-	(*StatusReply)(nil),        // 131: parley.v1.StatusReply
-	(*DomainStatus)(nil),       // 132: parley.v1.DomainStatus
-	(*DNSRecord)(nil),          // 133: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),  // 134: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),     // 135: parley.v1.RollbackReport
-	(*MemberStatus)(nil),       // 136: parley.v1.MemberStatus
-	(*BackupStatus)(nil),       // 137: parley.v1.BackupStatus
-	(*BackupRequest)(nil),      // 138: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),     // 139: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),       // 140: parley.v1.UpgradeReply
-	(*BackupPart)(nil),         // 141: parley.v1.BackupPart
-	(*BackupHead)(nil),         // 142: parley.v1.BackupHead
-	(*File)(nil),               // 143: parley.v1.File
-	(*DropFile)(nil),           // 144: parley.v1.DropFile
-	(*SetPhoto)(nil),           // 145: parley.v1.SetPhoto
-	(*UploadHead)(nil),         // 146: parley.v1.UploadHead
-	(*UploadPart)(nil),         // 147: parley.v1.UploadPart
-	(*UploadReply)(nil),        // 148: parley.v1.UploadReply
-	(*DownloadRequest)(nil),    // 149: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),       // 150: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),   // 151: parley.v1.FetchFileRequest
-	(*FilePart)(nil),           // 152: parley.v1.FilePart
-	(*FileReport)(nil),         // 153: parley.v1.FileReport
-	(*FileCount)(nil),          // 154: parley.v1.FileCount
-	(*FileStatus)(nil),         // 155: parley.v1.FileStatus
-	(*FileSurvey)(nil),         // 156: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),       // 157: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil), // 158: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),  // 159: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),        // 160: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),   // 161: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),     // 162: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),     // 163: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),       // 164: parley.v1.OutsideReply
-	(*NotifySettings)(nil),     // 165: parley.v1.NotifySettings
-	(*SetNotify)(nil),          // 166: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),     // 167: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),         // 168: parley.v1.AskPushKey
-	(*Subscribe)(nil),          // 169: parley.v1.Subscribe
-	(*Unsubscribe)(nil),        // 170: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),         // 171: parley.v1.ShowNotify
-	(*TryNotify)(nil),          // 172: parley.v1.TryNotify
-	(*NotifyState)(nil),        // 173: parley.v1.NotifyState
-	(*ConversationLevel)(nil),  // 174: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),      // 175: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),  // 176: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),      // 177: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),      // 178: parley.v1.ReportMessage
-	(*DismissReport)(nil),      // 179: parley.v1.DismissReport
-	(*DeleteRoom)(nil),         // 180: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),       // 181: parley.v1.EraseAccount
-	(*EraseUser)(nil),          // 182: parley.v1.EraseUser
-	(*SetRetention)(nil),       // 183: parley.v1.SetRetention
-	(*ListErased)(nil),         // 184: parley.v1.ListErased
-	(*ErasedList)(nil),         // 185: parley.v1.ErasedList
-	(*ErasedSpan)(nil),         // 186: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),     // 187: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),     // 188: parley.v1.ErasurePreview
-	(*ListReports)(nil),        // 189: parley.v1.ListReports
-	(*ReportList)(nil),         // 190: parley.v1.ReportList
-	(*Report)(nil),             // 191: parley.v1.Report
-	(*ListActions)(nil),        // 192: parley.v1.ListActions
-	(*ActionList)(nil),         // 193: parley.v1.ActionList
-	(*Action)(nil),             // 194: parley.v1.Action
-	(*ErasureStatus)(nil),      // 195: parley.v1.ErasureStatus
-	(*CreateHook)(nil),         // 196: parley.v1.CreateHook
-	(*RevokeHook)(nil),         // 197: parley.v1.RevokeHook
-	(*ListHooks)(nil),          // 198: parley.v1.ListHooks
-	(*HookList)(nil),           // 199: parley.v1.HookList
-	(*Hook)(nil),               // 200: parley.v1.Hook
-	(*CreateBot)(nil),          // 201: parley.v1.CreateBot
-	(*SetBotToken)(nil),        // 202: parley.v1.SetBotToken
-	(*Relay)(nil),              // 203: parley.v1.Relay
-	(*ImportSiteRequest)(nil),  // 204: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),    // 205: parley.v1.ImportSiteReply
-	(*ImportBatch)(nil),        // 206: parley.v1.ImportBatch
-	(*PostCounts)(nil),         // 207: parley.v1.PostCounts
+	(RoomOption)(0),            // 4: parley.v1.RoomOption
+	(ListKind)(0),              // 5: parley.v1.ListKind
+	(Class)(0),                 // 6: parley.v1.Class
+	(EventKind)(0),             // 7: parley.v1.EventKind
+	(Why)(0),                   // 8: parley.v1.Why
+	(Role)(0),                  // 9: parley.v1.Role
+	(NotifyLevel)(0),           // 10: parley.v1.NotifyLevel
+	(PreviewKind)(0),           // 11: parley.v1.PreviewKind
+	(*MeetRequest)(nil),        // 12: parley.v1.MeetRequest
+	(*MeetReply)(nil),          // 13: parley.v1.MeetReply
+	(*PeerFrame)(nil),          // 14: parley.v1.PeerFrame
+	(*PageNote)(nil),           // 15: parley.v1.PageNote
+	(*PeerChallenge)(nil),      // 16: parley.v1.PeerChallenge
+	(*PeerHello)(nil),          // 17: parley.v1.PeerHello
+	(*Roster)(nil),             // 18: parley.v1.Roster
+	(*JoinRequest)(nil),        // 19: parley.v1.JoinRequest
+	(*JoinReply)(nil),          // 20: parley.v1.JoinReply
+	(*ChangeRequest)(nil),      // 21: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),       // 22: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),            // 23: parley.v1.PeerKey
+	(*PeerSeen)(nil),           // 24: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),        // 25: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),        // 26: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),    // 27: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),    // 28: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),      // 29: parley.v1.SettingsReply
+	(*Setting)(nil),            // 30: parley.v1.Setting
+	(*AccountsRequest)(nil),    // 31: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),      // 32: parley.v1.AccountsReply
+	(*Account)(nil),            // 33: parley.v1.Account
+	(*Missing)(nil),            // 34: parley.v1.Missing
+	(*Entries)(nil),            // 35: parley.v1.Entries
+	(*Digests)(nil),            // 36: parley.v1.Digests
+	(*VoterDigest)(nil),        // 37: parley.v1.VoterDigest
+	(*Refill)(nil),             // 38: parley.v1.Refill
+	(*RaftMessage)(nil),        // 39: parley.v1.RaftMessage
+	(*RaftMark)(nil),           // 40: parley.v1.RaftMark
+	(*Presence)(nil),           // 41: parley.v1.Presence
+	(*HeardItem)(nil),          // 42: parley.v1.HeardItem
+	(*Mark)(nil),               // 43: parley.v1.Mark
+	(*Chunk)(nil),              // 44: parley.v1.Chunk
+	(*ChunkAck)(nil),           // 45: parley.v1.ChunkAck
+	(*ClientFrame)(nil),        // 46: parley.v1.ClientFrame
+	(*Screen)(nil),             // 47: parley.v1.Screen
+	(*ClientHello)(nil),        // 48: parley.v1.ClientHello
+	(*Call)(nil),               // 49: parley.v1.Call
+	(*Signup)(nil),             // 50: parley.v1.Signup
+	(*Login)(nil),              // 51: parley.v1.Login
+	(*Logout)(nil),             // 52: parley.v1.Logout
+	(*Passwd)(nil),             // 53: parley.v1.Passwd
+	(*DeleteAccount)(nil),      // 54: parley.v1.DeleteAccount
+	(*Send)(nil),               // 55: parley.v1.Send
+	(*Void)(nil),               // 56: parley.v1.Void
+	(*List)(nil),               // 57: parley.v1.List
+	(*History)(nil),            // 58: parley.v1.History
+	(*Whoami)(nil),             // 59: parley.v1.Whoami
+	(*Set)(nil),                // 60: parley.v1.Set
+	(*Search)(nil),             // 61: parley.v1.Search
+	(*Found)(nil),              // 62: parley.v1.Found
+	(*Hit)(nil),                // 63: parley.v1.Hit
+	(*Block)(nil),              // 64: parley.v1.Block
+	(*Unblock)(nil),            // 65: parley.v1.Unblock
+	(*ListBlocked)(nil),        // 66: parley.v1.ListBlocked
+	(*CreateInvite)(nil),       // 67: parley.v1.CreateInvite
+	(*SetRole)(nil),            // 68: parley.v1.SetRole
+	(*Suspend)(nil),            // 69: parley.v1.Suspend
+	(*Resume)(nil),             // 70: parley.v1.Resume
+	(*ResetPassword)(nil),      // 71: parley.v1.ResetPassword
+	(*CleanRooms)(nil),         // 72: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),         // 73: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),       // 74: parley.v1.RevokeInvite
+	(*ListInvites)(nil),        // 75: parley.v1.ListInvites
+	(*InviteList)(nil),         // 76: parley.v1.InviteList
+	(*OpenInvite)(nil),         // 77: parley.v1.OpenInvite
+	(*ListDevices)(nil),        // 78: parley.v1.ListDevices
+	(*DeviceList)(nil),         // 79: parley.v1.DeviceList
+	(*Device)(nil),             // 80: parley.v1.Device
+	(*EndDevices)(nil),         // 81: parley.v1.EndDevices
+	(*CreateReset)(nil),        // 82: parley.v1.CreateReset
+	(*UseReset)(nil),           // 83: parley.v1.UseReset
+	(*ListAllRooms)(nil),       // 84: parley.v1.ListAllRooms
+	(*RoomList)(nil),           // 85: parley.v1.RoomList
+	(*RoomOverview)(nil),       // 86: parley.v1.RoomOverview
+	(*Where)(nil),              // 87: parley.v1.Where
+	(*ChangeRoom)(nil),         // 88: parley.v1.ChangeRoom
+	(*Edit)(nil),               // 89: parley.v1.Edit
+	(*Unsend)(nil),             // 90: parley.v1.Unsend
+	(*MarkRead)(nil),           // 91: parley.v1.MarkRead
+	(*ListConversations)(nil),  // 92: parley.v1.ListConversations
+	(*ListRooms)(nil),          // 93: parley.v1.ListRooms
+	(*ListMembers)(nil),        // 94: parley.v1.ListMembers
+	(*Summary)(nil),            // 95: parley.v1.Summary
+	(*RoomMember)(nil),         // 96: parley.v1.RoomMember
+	(*Listing)(nil),            // 97: parley.v1.Listing
+	(*React)(nil),              // 98: parley.v1.React
+	(*Pin)(nil),                // 99: parley.v1.Pin
+	(*Follow)(nil),             // 100: parley.v1.Follow
+	(*MarkThread)(nil),         // 101: parley.v1.MarkThread
+	(*SetProfile)(nil),         // 102: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),      // 103: parley.v1.ConfigureRoom
+	(*SetRoomOption)(nil),      // 104: parley.v1.SetRoomOption
+	(*SetChoice)(nil),          // 105: parley.v1.SetChoice
+	(*ListChoices)(nil),        // 106: parley.v1.ListChoices
+	(*ChoiceList)(nil),         // 107: parley.v1.ChoiceList
+	(*Choice)(nil),             // 108: parley.v1.Choice
+	(*ListMessages)(nil),       // 109: parley.v1.ListMessages
+	(*ListPeople)(nil),         // 110: parley.v1.ListPeople
+	(*People)(nil),             // 111: parley.v1.People
+	(*Person)(nil),             // 112: parley.v1.Person
+	(*Typing)(nil),             // 113: parley.v1.Typing
+	(*Typist)(nil),             // 114: parley.v1.Typist
+	(*Activity)(nil),           // 115: parley.v1.Activity
+	(*Reaction)(nil),           // 116: parley.v1.Reaction
+	(*ActivityChange)(nil),     // 117: parley.v1.ActivityChange
+	(*Attach)(nil),             // 118: parley.v1.Attach
+	(*Ack)(nil),                // 119: parley.v1.Ack
+	(*Detach)(nil),             // 120: parley.v1.Detach
+	(*ServerFrame)(nil),        // 121: parley.v1.ServerFrame
+	(*ServerHello)(nil),        // 122: parley.v1.ServerHello
+	(*Ancestor)(nil),           // 123: parley.v1.Ancestor
+	(*Member)(nil),             // 124: parley.v1.Member
+	(*Policy)(nil),             // 125: parley.v1.Policy
+	(*Reply)(nil),              // 126: parley.v1.Reply
+	(*Result)(nil),             // 127: parley.v1.Result
+	(*Page)(nil),               // 128: parley.v1.Page
+	(*Thread)(nil),             // 129: parley.v1.Thread
+	(*Identity)(nil),           // 130: parley.v1.Identity
+	(*Message)(nil),            // 131: parley.v1.Message
+	(*Event)(nil),              // 132: parley.v1.Event
+	(*Attached)(nil),           // 133: parley.v1.Attached
+	(*Push)(nil),               // 134: parley.v1.Push
+	(*Closing)(nil),            // 135: parley.v1.Closing
+	(*StatusRequest)(nil),      // 136: parley.v1.StatusRequest
+	(*StatusReply)(nil),        // 137: parley.v1.StatusReply
+	(*DomainStatus)(nil),       // 138: parley.v1.DomainStatus
+	(*DNSRecord)(nil),          // 139: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),  // 140: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),     // 141: parley.v1.RollbackReport
+	(*MemberStatus)(nil),       // 142: parley.v1.MemberStatus
+	(*BackupStatus)(nil),       // 143: parley.v1.BackupStatus
+	(*BackupRequest)(nil),      // 144: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),     // 145: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),       // 146: parley.v1.UpgradeReply
+	(*BackupPart)(nil),         // 147: parley.v1.BackupPart
+	(*BackupHead)(nil),         // 148: parley.v1.BackupHead
+	(*File)(nil),               // 149: parley.v1.File
+	(*DropFile)(nil),           // 150: parley.v1.DropFile
+	(*SetPhoto)(nil),           // 151: parley.v1.SetPhoto
+	(*UploadHead)(nil),         // 152: parley.v1.UploadHead
+	(*UploadPart)(nil),         // 153: parley.v1.UploadPart
+	(*UploadReply)(nil),        // 154: parley.v1.UploadReply
+	(*DownloadRequest)(nil),    // 155: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),       // 156: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),   // 157: parley.v1.FetchFileRequest
+	(*FilePart)(nil),           // 158: parley.v1.FilePart
+	(*FileReport)(nil),         // 159: parley.v1.FileReport
+	(*FileCount)(nil),          // 160: parley.v1.FileCount
+	(*FileStatus)(nil),         // 161: parley.v1.FileStatus
+	(*FileSurvey)(nil),         // 162: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),       // 163: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil), // 164: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),  // 165: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),        // 166: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),   // 167: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),     // 168: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),     // 169: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),       // 170: parley.v1.OutsideReply
+	(*NotifySettings)(nil),     // 171: parley.v1.NotifySettings
+	(*SetNotify)(nil),          // 172: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),     // 173: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),         // 174: parley.v1.AskPushKey
+	(*Subscribe)(nil),          // 175: parley.v1.Subscribe
+	(*Unsubscribe)(nil),        // 176: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),         // 177: parley.v1.ShowNotify
+	(*TryNotify)(nil),          // 178: parley.v1.TryNotify
+	(*NotifyState)(nil),        // 179: parley.v1.NotifyState
+	(*ConversationLevel)(nil),  // 180: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),      // 181: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),  // 182: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),      // 183: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),      // 184: parley.v1.ReportMessage
+	(*DismissReport)(nil),      // 185: parley.v1.DismissReport
+	(*DeleteRoom)(nil),         // 186: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),       // 187: parley.v1.EraseAccount
+	(*EraseUser)(nil),          // 188: parley.v1.EraseUser
+	(*SetRetention)(nil),       // 189: parley.v1.SetRetention
+	(*ListErased)(nil),         // 190: parley.v1.ListErased
+	(*ErasedList)(nil),         // 191: parley.v1.ErasedList
+	(*ErasedSpan)(nil),         // 192: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),     // 193: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),     // 194: parley.v1.ErasurePreview
+	(*ListReports)(nil),        // 195: parley.v1.ListReports
+	(*ReportList)(nil),         // 196: parley.v1.ReportList
+	(*Report)(nil),             // 197: parley.v1.Report
+	(*ListActions)(nil),        // 198: parley.v1.ListActions
+	(*ActionList)(nil),         // 199: parley.v1.ActionList
+	(*Action)(nil),             // 200: parley.v1.Action
+	(*ErasureStatus)(nil),      // 201: parley.v1.ErasureStatus
+	(*CreateHook)(nil),         // 202: parley.v1.CreateHook
+	(*RevokeHook)(nil),         // 203: parley.v1.RevokeHook
+	(*ListHooks)(nil),          // 204: parley.v1.ListHooks
+	(*HookList)(nil),           // 205: parley.v1.HookList
+	(*Hook)(nil),               // 206: parley.v1.Hook
+	(*CreateBot)(nil),          // 207: parley.v1.CreateBot
+	(*SetBotToken)(nil),        // 208: parley.v1.SetBotToken
+	(*Relay)(nil),              // 209: parley.v1.Relay
+	(*ImportSiteRequest)(nil),  // 210: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),    // 211: parley.v1.ImportSiteReply
+	(*ImportBatch)(nil),        // 212: parley.v1.ImportBatch
+	(*PostCounts)(nil),         // 213: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	15,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	16,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	24,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	25,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	14,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	23,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	22,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	17,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	17,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
-	5,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	23,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	22,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	17,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	38,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	40,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	43,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	44,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	35,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	37,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	33,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	34,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	26,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	20,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	21,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	108, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	153, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	203, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	29,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	32,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	36,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	16,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	17,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	25,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	26,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	15,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	24,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	23,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	18,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	18,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	6,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	24,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	23,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	18,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	39,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	41,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	44,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	45,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	36,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	38,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	34,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	35,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	27,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	21,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	22,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	114, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	159, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	209, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	30,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	33,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	37,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 30: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	41,  // 31: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	42,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	39,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	39,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	47,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	48,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	112, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	113, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	114, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	46,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	49,  // 41: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	50,  // 42: parley.v1.Call.login:type_name -> parley.v1.Login
-	51,  // 43: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	52,  // 44: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	53,  // 45: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	54,  // 46: parley.v1.Call.send:type_name -> parley.v1.Send
-	55,  // 47: parley.v1.Call.void:type_name -> parley.v1.Void
-	63,  // 48: parley.v1.Call.block:type_name -> parley.v1.Block
-	64,  // 49: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	66,  // 50: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	67,  // 51: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	68,  // 52: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	69,  // 53: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	70,  // 54: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	87,  // 55: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	88,  // 56: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	89,  // 57: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	90,  // 58: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	91,  // 59: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	92,  // 60: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	93,  // 61: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	71,  // 62: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	72,  // 63: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	56,  // 64: parley.v1.Call.list:type_name -> parley.v1.List
-	57,  // 65: parley.v1.Call.history:type_name -> parley.v1.History
-	58,  // 66: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	65,  // 67: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	59,  // 68: parley.v1.Call.set:type_name -> parley.v1.Set
-	60,  // 69: parley.v1.Call.search:type_name -> parley.v1.Search
-	73,  // 70: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	74,  // 71: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	77,  // 72: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	80,  // 73: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	81,  // 74: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	82,  // 75: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	30,  // 76: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	83,  // 77: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	27,  // 78: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	97,  // 79: parley.v1.Call.react:type_name -> parley.v1.React
-	98,  // 80: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	99,  // 81: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	100, // 82: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	101, // 83: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	102, // 84: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	103, // 85: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	104, // 86: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	107, // 87: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	144, // 88: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	145, // 89: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	166, // 90: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	167, // 91: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	168, // 92: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	169, // 93: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	170, // 94: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	171, // 95: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	172, // 96: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	177, // 97: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	178, // 98: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	179, // 99: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	180, // 100: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	182, // 101: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	183, // 102: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	184, // 103: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	187, // 104: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	189, // 105: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	192, // 106: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	181, // 107: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	196, // 108: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	197, // 109: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	198, // 110: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	201, // 111: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	202, // 112: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	1,   // 113: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	62,  // 114: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	125, // 115: parley.v1.Hit.message:type_name -> parley.v1.Message
-	76,  // 116: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	79,  // 117: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	85,  // 118: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	2,   // 119: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	86,  // 120: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	86,  // 121: parley.v1.Edit.in:type_name -> parley.v1.Where
-	86,  // 122: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	86,  // 123: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	86,  // 124: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	86,  // 125: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	94,  // 126: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	95,  // 127: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	86,  // 128: parley.v1.React.in:type_name -> parley.v1.Where
-	86,  // 129: parley.v1.Pin.in:type_name -> parley.v1.Where
-	86,  // 130: parley.v1.Follow.in:type_name -> parley.v1.Where
-	86,  // 131: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	3,   // 132: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	86,  // 133: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	4,   // 134: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	86,  // 135: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	106, // 136: parley.v1.People.list:type_name -> parley.v1.Person
-	86,  // 137: parley.v1.Typing.in:type_name -> parley.v1.Where
-	110, // 138: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	109, // 139: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	42,  // 140: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	116, // 141: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	127, // 142: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	128, // 143: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	120, // 144: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	129, // 145: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	118, // 146: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	119, // 147: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	117, // 148: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	5,   // 149: parley.v1.Reply.class:type_name -> parley.v1.Class
-	121, // 150: parley.v1.Reply.result:type_name -> parley.v1.Result
-	122, // 151: parley.v1.Reply.page:type_name -> parley.v1.Page
-	123, // 152: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	124, // 153: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	61,  // 154: parley.v1.Reply.found:type_name -> parley.v1.Found
-	96,  // 155: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	75,  // 156: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	78,  // 157: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	31,  // 158: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	84,  // 159: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	28,  // 160: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	105, // 161: parley.v1.Reply.people:type_name -> parley.v1.People
-	173, // 162: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	185, // 163: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	188, // 164: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	190, // 165: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	193, // 166: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	199, // 167: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	125, // 168: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	1,   // 169: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	109, // 170: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	143, // 171: parley.v1.Message.files:type_name -> parley.v1.File
-	6,   // 172: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	126, // 173: parley.v1.Push.event:type_name -> parley.v1.Event
-	125, // 174: parley.v1.Push.message:type_name -> parley.v1.Message
-	94,  // 175: parley.v1.Push.read:type_name -> parley.v1.Summary
-	111, // 176: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	108, // 177: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	7,   // 178: parley.v1.Closing.why:type_name -> parley.v1.Why
-	8,   // 179: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	136, // 180: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	119, // 181: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	137, // 182: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	135, // 183: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	132, // 184: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	134, // 185: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	155, // 186: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	175, // 187: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	195, // 188: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	207, // 189: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	133, // 190: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	142, // 191: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	39,  // 192: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	146, // 193: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	120, // 194: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	143, // 195: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	120, // 196: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	143, // 197: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	154, // 198: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	154, // 199: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	154, // 200: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	154, // 201: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	154, // 202: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	154, // 203: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	154, // 204: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	157, // 205: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	143, // 206: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	165, // 207: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	86,  // 208: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	9,   // 209: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	165, // 210: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	174, // 211: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	9,   // 212: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	176, // 213: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	86,  // 214: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	86,  // 215: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	86,  // 216: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	186, // 217: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	10,  // 218: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	154, // 219: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	191, // 220: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	62,  // 221: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	194, // 222: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	86,  // 223: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	86,  // 224: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	200, // 225: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	13,  // 226: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	18,  // 227: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	151, // 228: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	11,  // 229: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	45,  // 230: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	130, // 231: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	147, // 232: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	149, // 233: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	138, // 234: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	27,  // 235: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	30,  // 236: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	74,  // 237: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	77,  // 238: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	83,  // 239: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	139, // 240: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	26,  // 241: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	20,  // 242: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	158, // 243: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	159, // 244: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	161, // 245: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	163, // 246: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	187, // 247: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	204, // 248: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	206, // 249: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	147, // 250: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	149, // 251: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	13,  // 252: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	19,  // 253: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	152, // 254: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	12,  // 255: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	115, // 256: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	131, // 257: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	148, // 258: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	150, // 259: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	141, // 260: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	28,  // 261: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	31,  // 262: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	75,  // 263: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	120, // 264: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	84,  // 265: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	140, // 266: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	120, // 267: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	17,  // 268: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	156, // 269: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	160, // 270: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	162, // 271: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	164, // 272: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	120, // 273: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	205, // 274: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	120, // 275: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	148, // 276: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	150, // 277: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	252, // [252:278] is the sub-list for method output_type
-	226, // [226:252] is the sub-list for method input_type
-	226, // [226:226] is the sub-list for extension type_name
-	226, // [226:226] is the sub-list for extension extendee
-	0,   // [0:226] is the sub-list for field type_name
+	42,  // 31: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	43,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	40,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	40,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	48,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	49,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	118, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	119, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	120, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	47,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	50,  // 41: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	51,  // 42: parley.v1.Call.login:type_name -> parley.v1.Login
+	52,  // 43: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	53,  // 44: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	54,  // 45: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	55,  // 46: parley.v1.Call.send:type_name -> parley.v1.Send
+	56,  // 47: parley.v1.Call.void:type_name -> parley.v1.Void
+	64,  // 48: parley.v1.Call.block:type_name -> parley.v1.Block
+	65,  // 49: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	67,  // 50: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	68,  // 51: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	69,  // 52: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	70,  // 53: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	71,  // 54: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	88,  // 55: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	89,  // 56: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	90,  // 57: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	91,  // 58: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	92,  // 59: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	93,  // 60: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	94,  // 61: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	72,  // 62: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	73,  // 63: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	57,  // 64: parley.v1.Call.list:type_name -> parley.v1.List
+	58,  // 65: parley.v1.Call.history:type_name -> parley.v1.History
+	59,  // 66: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	66,  // 67: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	60,  // 68: parley.v1.Call.set:type_name -> parley.v1.Set
+	61,  // 69: parley.v1.Call.search:type_name -> parley.v1.Search
+	74,  // 70: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	75,  // 71: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	78,  // 72: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	81,  // 73: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	82,  // 74: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	83,  // 75: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	31,  // 76: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	84,  // 77: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	28,  // 78: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	98,  // 79: parley.v1.Call.react:type_name -> parley.v1.React
+	99,  // 80: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	100, // 81: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	101, // 82: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	102, // 83: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	103, // 84: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	109, // 85: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	110, // 86: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	113, // 87: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	104, // 88: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	105, // 89: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	106, // 90: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	150, // 91: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	151, // 92: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	172, // 93: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	173, // 94: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	174, // 95: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	175, // 96: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	176, // 97: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	177, // 98: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	178, // 99: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	183, // 100: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	184, // 101: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	185, // 102: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	186, // 103: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	188, // 104: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	189, // 105: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	190, // 106: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	193, // 107: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	195, // 108: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	198, // 109: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	187, // 110: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	202, // 111: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	203, // 112: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	204, // 113: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	207, // 114: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	208, // 115: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	1,   // 116: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	63,  // 117: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	131, // 118: parley.v1.Hit.message:type_name -> parley.v1.Message
+	77,  // 119: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	80,  // 120: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	86,  // 121: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	2,   // 122: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	87,  // 123: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	87,  // 124: parley.v1.Edit.in:type_name -> parley.v1.Where
+	87,  // 125: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	87,  // 126: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	87,  // 127: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	87,  // 128: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	95,  // 129: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	96,  // 130: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	87,  // 131: parley.v1.React.in:type_name -> parley.v1.Where
+	87,  // 132: parley.v1.Pin.in:type_name -> parley.v1.Where
+	87,  // 133: parley.v1.Follow.in:type_name -> parley.v1.Where
+	87,  // 134: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	3,   // 135: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	87,  // 136: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	87,  // 137: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	4,   // 138: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	108, // 139: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	5,   // 140: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	87,  // 141: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	112, // 142: parley.v1.People.list:type_name -> parley.v1.Person
+	87,  // 143: parley.v1.Typing.in:type_name -> parley.v1.Where
+	116, // 144: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	115, // 145: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	43,  // 146: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	122, // 147: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	133, // 148: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	134, // 149: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	126, // 150: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	135, // 151: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	124, // 152: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	125, // 153: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	123, // 154: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	6,   // 155: parley.v1.Reply.class:type_name -> parley.v1.Class
+	127, // 156: parley.v1.Reply.result:type_name -> parley.v1.Result
+	128, // 157: parley.v1.Reply.page:type_name -> parley.v1.Page
+	129, // 158: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	130, // 159: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	62,  // 160: parley.v1.Reply.found:type_name -> parley.v1.Found
+	97,  // 161: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	76,  // 162: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	79,  // 163: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	32,  // 164: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	85,  // 165: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	29,  // 166: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	107, // 167: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	111, // 168: parley.v1.Reply.people:type_name -> parley.v1.People
+	179, // 169: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	191, // 170: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	194, // 171: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	196, // 172: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	199, // 173: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	205, // 174: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	131, // 175: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	1,   // 176: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	115, // 177: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	149, // 178: parley.v1.Message.files:type_name -> parley.v1.File
+	7,   // 179: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	132, // 180: parley.v1.Push.event:type_name -> parley.v1.Event
+	131, // 181: parley.v1.Push.message:type_name -> parley.v1.Message
+	95,  // 182: parley.v1.Push.read:type_name -> parley.v1.Summary
+	117, // 183: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	114, // 184: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	8,   // 185: parley.v1.Closing.why:type_name -> parley.v1.Why
+	9,   // 186: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	142, // 187: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	125, // 188: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	143, // 189: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	141, // 190: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	138, // 191: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	140, // 192: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	161, // 193: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	181, // 194: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	201, // 195: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	213, // 196: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	139, // 197: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	148, // 198: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	40,  // 199: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	152, // 200: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	126, // 201: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	149, // 202: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	126, // 203: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	149, // 204: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	160, // 205: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	160, // 206: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	160, // 207: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	160, // 208: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	160, // 209: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	160, // 210: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	160, // 211: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	163, // 212: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	149, // 213: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	171, // 214: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	87,  // 215: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	10,  // 216: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	171, // 217: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	180, // 218: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	10,  // 219: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	182, // 220: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	87,  // 221: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	87,  // 222: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	87,  // 223: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	192, // 224: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	11,  // 225: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	160, // 226: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	197, // 227: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	63,  // 228: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	200, // 229: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	87,  // 230: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	87,  // 231: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	206, // 232: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	14,  // 233: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	19,  // 234: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	157, // 235: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	12,  // 236: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	46,  // 237: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	136, // 238: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	153, // 239: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	155, // 240: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	144, // 241: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	28,  // 242: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	31,  // 243: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	75,  // 244: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	78,  // 245: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	84,  // 246: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	145, // 247: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	27,  // 248: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	21,  // 249: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	164, // 250: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	165, // 251: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	167, // 252: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	169, // 253: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	193, // 254: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	210, // 255: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	212, // 256: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	153, // 257: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	155, // 258: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	14,  // 259: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	20,  // 260: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	158, // 261: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	13,  // 262: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	121, // 263: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	137, // 264: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	154, // 265: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	156, // 266: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	147, // 267: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	29,  // 268: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	32,  // 269: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	76,  // 270: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	126, // 271: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	85,  // 272: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	146, // 273: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	126, // 274: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	18,  // 275: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	162, // 276: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	166, // 277: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	168, // 278: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	170, // 279: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	126, // 280: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	211, // 281: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	126, // 282: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	154, // 283: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	156, // 284: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	259, // [259:285] is the sub-list for method output_type
+	233, // [233:259] is the sub-list for method input_type
+	233, // [233:233] is the sub-list for extension type_name
+	233, // [233:233] is the sub-list for extension extendee
+	0,   // [0:233] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -17971,6 +18424,9 @@ func file_parley_proto_init() {
 		(*Call_ListMessages)(nil),
 		(*Call_ListPeople)(nil),
 		(*Call_Typing)(nil),
+		(*Call_SetRoomOption)(nil),
+		(*Call_SetChoice)(nil),
+		(*Call_ListChoices)(nil),
 		(*Call_DropFile)(nil),
 		(*Call_SetPhoto)(nil),
 		(*Call_SetNotify)(nil),
@@ -18002,8 +18458,8 @@ func file_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      11,
-			NumMessages:   197,
+			NumEnums:      12,
+			NumMessages:   202,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

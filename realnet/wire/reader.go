@@ -127,6 +127,8 @@ func (r *reader) reply() *Reply {
 			m.Rooms = once(&in, m.Rooms, &RoomList{})
 		case 143<<3 | block:
 			m.Settings = once(&in, m.Settings, &SettingsReply{})
+		case 144<<3 | block:
+			m.Choices = once(&in, m.Choices, &ChoiceList{})
 		case 210<<3 | block:
 			m.People = once(&in, m.People, &People{})
 		case 250<<3 | block:

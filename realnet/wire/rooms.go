@@ -24,6 +24,7 @@ func encodeSummary(s *chat.Summary) *Summary {
 	return &Summary{
 		Id: uint64(s.ID), Name: s.Name, Partner: uint64(s.Partner), First: s.First, Last: s.Last, LastIndex: s.LastIndex,
 		Member: s.Member, Owner: s.Owner, Read: s.Read, Unread: s.Unread, Mentions: s.Mentions,
+		OwnersOnly: s.OwnersOnly, AutoJoin: s.AutoJoin, RepliesOnly: s.RepliesOnly, Added: s.Added,
 		Topic: s.Topic, Members: uint32(s.Members), Private: s.Private, Archived: s.Archived,
 		UnreadReplies: s.UnreadReplies, Group: s.Group, SharedHistory: s.SharedHistory, Erased: s.Erased, RetentionSec: s.RetentionSec,
 	}
@@ -34,6 +35,7 @@ func decodeSummary(w *Summary) (chat.Summary, error) {
 		ID: chat.ConversationID(w.GetId()), Name: w.GetName(), Partner: chat.UID(w.GetPartner()),
 		First: w.GetFirst(), Last: w.GetLast(), LastIndex: w.GetLastIndex(),
 		Member: w.GetMember(), Owner: w.GetOwner(), Read: w.GetRead(), Unread: w.GetUnread(), Mentions: w.GetMentions(),
+		OwnersOnly: w.GetOwnersOnly(), AutoJoin: w.GetAutoJoin(), RepliesOnly: w.GetRepliesOnly(), Added: w.GetAdded(),
 		Topic: w.GetTopic(), Members: limit(w.GetMembers()), Private: w.GetPrivate(), Archived: w.GetArchived(),
 		UnreadReplies: w.GetUnreadReplies(), Group: w.GetGroup(), SharedHistory: w.GetSharedHistory(),
 		Erased: w.GetErased(), RetentionSec: w.GetRetentionSec(),

@@ -36,6 +36,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Rooms, w.Settings = EncodeRooms(r.Rooms), EncodeSettings(r.Settings)
 	w.People, w.Notify = encodePeople(r.People), encodeNotifyState(r.Notify)
 	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
+	w.Choices = encodeChoices(r.Choices)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	w.Hooks = encodeHooks(r.Hooks)
 	if r.Thread != nil {

@@ -114,6 +114,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Settings != nil {
 		w.rare(143, m.Settings)
 	}
+	if m.Choices != nil {
+		w.rare(144, m.Choices)
+	}
 	if m.People != nil {
 		w.rare(210, m.People)
 	}

@@ -34,7 +34,7 @@ func ParseQuery(text string) (q Query, err error) {
 	}
 	count := 0
 	for _, part := range split(text) {
-		p, err := parsePhrase(part)
+		p, err := parsePhrase(withEmoji(part))
 		if err != nil {
 			return Query{}, err
 		}
@@ -112,9 +112,10 @@ func (q Query) FTS5() string {
 func (q Query) Matches(text string) (merged []Span) {
 	t := scan(text)
 	others := slices.Concat(t.names, t.trademarks, t.aliases)
+	shown := shownWords(text, t.words)
 	var spans []Span
 	for _, p := range q.phrases {
-		found := p.find(t.words)
+		found := append(p.find(t.words), p.find(shown)...)
 		if len(p.words) == 1 {
 			found = append(found, p.find(others)...)
 		}

@@ -12,7 +12,7 @@ import (
 
 // Version names the rules. An index that was made by other rules is of no use, so any change to the terms needs a new number.
 // It has the versions of Unicode, because another Go may bring other tables.
-const Version = "2/" + unicode.Version + "/" + norm.Version
+const Version = "3/" + unicode.Version + "/" + norm.Version
 
 // Span is a part of a text, in bytes.
 type Span struct{ Start, End int }
@@ -45,6 +45,12 @@ func Terms(text string) string {
 	for _, w := range t.words {
 		b.WriteString(w.text)
 		b.WriteByte(' ')
+	}
+	for i, w := range shownWords(text, t.words) {
+		if i == 0 {
+			b.WriteString(dot + " ")
+		}
+		b.WriteString(w.text + " ")
 	}
 	for _, list := range [][]term{t.names, t.trademarks, t.aliases} {
 		for _, w := range list {

@@ -206,7 +206,7 @@ func TestSettingsOfNotifications(t *testing.T) {
 	})`)
 	ada.clicks("Save", "Resume")
 	ada.until("(({ quietFrom, quietTo }) => [quietFrom, quietTo].join() === $[0].join())("+askCluster+".settings)", minutes)
-	ada.sees("#notify-quiet", "That is now")
+	ada.sees("#notify-quiet", "It is quiet now")
 	bob.say("ada", "three")
 	ada.until("document.querySelector('#people .badge').textContent === '3' && shown.length === 0")
 	ada.clicks("No notifications at certain hours", "Close")

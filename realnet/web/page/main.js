@@ -2,7 +2,7 @@
 
 import { layerOpened } from './lib/back.js';
 import { $, closeDialog, el, fill, isolated, showError } from './lib/dom.js';
-import { emit, on, sleep, state } from './lib/state.js';
+import { emit, on, sleep, state, teamName } from './lib/state.js';
 import { call, check, connect, isSignedOut, request } from './net/connection.js';
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
@@ -58,7 +58,7 @@ async function awaitSession() {
 }
 
 function renderAccount() {
-  fill($('cluster-name'), state.hello.clusterName);
+  fill($('cluster-name'), teamName());
   fill($('account'), avatarOf(state.me.name, true), el('span.name', nameOf(state.me.name)), el('small', 'Settings'));
   $('add-room').hidden = Boolean(state.me.guest);
   $('invite').hidden = $('administration').hidden = $('cluster').hidden = !state.me.admin;
@@ -123,6 +123,7 @@ async function catchUp() {
 
 on('online', catchUp);
 on('listed', prefetch);
+on('renamed', renderAccount);
 on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {})); // prefetch goes on trying
 
 // A failover is over before the banner appears.

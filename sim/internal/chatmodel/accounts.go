@@ -23,6 +23,7 @@ type Account struct {
 	online    past[bool]
 	profile   past[profile]
 	notify    past[chat.NotifySettings]
+	choices   past[*[]chat.Choice]
 	alerts    []*Alert   // ended ones too, the oldest first
 	mentions  []*mention // its list
 	reset     past[resetLink]
@@ -131,7 +132,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 			m.observer.Met(coverage.GuestSignedUp)
 		}
 	}
-	m.joinGeneral(a)
+	m.joinAsNewcomer(a)
 	return chat.Result{UID: a.UID, Recreated: a.recreated}
 }
 

@@ -23,6 +23,7 @@ type answer struct {
 	listing  *replica.Listing
 	identity *identity
 	people   *replica.People
+	choices  *replica.ChoiceList
 	hooks    *replica.HookList
 }
 
@@ -53,6 +54,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return m.history(a, q, pos, nil), true
 	case replica.ListPeople:
 		return answer{people: m.listPeople(a, q, pos)}, true
+	case replica.ListChoices:
+		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos)}}, true
 	case replica.ListMessages:
 		return answer{code: m.listMessagesRefusal(a, q, pos)}, true
 	case replica.Typing: // it is never refused
@@ -101,10 +104,12 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 	} else {
 		s.Members, s.Archived = count(v.memberships, func(member *Membership) bool { return member.has(pos) }), !v.Active(pos)
 		s.Group, s.SharedHistory = v.IsGroup(), v.shared.at(pos)
+		s.OwnersOnly, s.AutoJoin, s.RepliesOnly = v.ownersOnly.at(pos), v.autoJoin.at(pos), v.repliesOnly(a, pos)
 	}
 	if member := v.Member(a, pos); member != nil {
 		c := member.counts.at(pos)
 		s.Member, s.Owner, s.Read, s.Unread, s.Mentions = true, member.owner.at(pos), c.read, member.unread(pos), c.mentions
+		s.Added = !s.Group && member.inviter() != nil && c.read <= member.Joined+when(v.Private, uint64(1))
 		if s.UnreadReplies = member.unreadReplies(pos); s.UnreadReplies > 0 {
 			m.observer.Met(coverage.RepliesUnread)
 		}

@@ -32,6 +32,8 @@ type Conversation struct {
 	memberships []*Membership // former ones too
 	beforeMarks bool          // it has messages from before level Rooms
 
+	ownersOnly, autoJoin past[bool]
+
 	retention past[int64]  // its own, as in chat.SetRetention
 	erased    past[uint64] // its messages up to this number
 	swept     uint64       // the rows of those up to this one are deleted
@@ -338,7 +340,7 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 		return refusal(chat.Retry)
 	case msg.Author != by.UID || msg.Notice:
 		return refusal(chat.NotAllowed)
-	case m.at.Time-msg.Time >= day && !(unsend && m.unsendAlways(Now)):
+	case m.at.Time-msg.Time >= day && !(unsend && m.unsendAlways(Now)) && (unsend || m.Setting("edit") != "always"):
 		m.observer.Met(coverage.EditTooLate)
 		return refusal(chat.TooLate)
 	case msg.At(Now).Body == "":

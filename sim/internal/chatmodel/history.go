@@ -95,7 +95,7 @@ func (s *Subjects) concern(e *entry, cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.Set:
 		ofFiles, ofPush := strings.Contains(c.Name, "file"), strings.HasPrefix(c.Name, "push")
-		ofMessages := slices.Contains([]string{"take-back", "max-body", "max-queue", "max-reactions", "max-members", "page-messages"}, c.Name)
+		ofMessages := slices.Contains([]string{"take-back", "edit", "max-body", "max-queue", "max-reactions", "max-members", "page-messages"}, c.Name)
 		return ofFiles && s.Files != nil || ofPush && s.Subscribers != nil || ofMessages && s.Conversations != nil
 	case chat.SetBucket:
 		return s.Files != nil
@@ -117,7 +117,7 @@ func (s *Subjects) concern(e *entry, cmd chat.Command) bool {
 		return in(c.Conversation)
 	case chat.BlankErased:
 		return slices.ContainsFunc(c.Messages, func(b chat.Blanked) bool { return in(b.Message.Conversation) })
-	case chat.ChangeRoom, chat.SetNotifyLevel, chat.FinishImport:
+	case chat.ChangeRoom, chat.SetRoomOption, chat.SetNotifyLevel, chat.FinishImport:
 		return in(e.result.Conversation)
 	}
 	return false

@@ -127,7 +127,7 @@ func (m *Model) addImported(c chat.ImportAccount) *Account {
 		m.markProgram(a, chat.InviteHash{})
 	} else {
 		a.unclaimed.set(m.at.Index, true)
-		m.joinGeneral(a)
+		m.joinAsNewcomer(a)
 	}
 	return a
 }

@@ -266,6 +266,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.notifyCommand(d, c)
 	case chat.ConfigureRoom:
 		return m.configureRoom(by, c)
+	case chat.SetRoomOption:
+		return m.setRoomOption(by, c)
+	case chat.SetChoice:
+		return m.setChoice(by, c)
 	case chat.Block:
 		return m.block(by, c)
 	case chat.Unblock:

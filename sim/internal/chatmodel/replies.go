@@ -188,7 +188,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 	switch granted := want.code == chat.OK; {
 	case (r.Class == session.Applied) != granted,
 		(r.Found != nil) != (granted && (asks[replica.Search](c) || asks[replica.ListMessages](c))),
-		(r.People == nil) != (want.people == nil), (r.Invites != nil) != (granted && asks[replica.ListInvites](c)),
+		(r.People == nil) != (want.people == nil), (r.Choices == nil) != (want.choices == nil), (r.Invites != nil) != (granted && asks[replica.ListInvites](c)),
 		(r.Devices != nil) != (granted && asks[replica.ListDevices](c)), (r.Accounts != nil) != (granted && asks[replica.ListAccounts](c)),
 		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)), (r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
@@ -207,6 +207,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
+	case r.Choices != nil:
+		return listsDiffer(r.Choices.List, want.choices.List, fields)
 	case r.People != nil:
 		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields), differ(r.People.More, want.people.More, moreText))
 	case r.Thread != nil:

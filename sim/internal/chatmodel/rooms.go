@@ -81,8 +81,9 @@ func (m *Model) beginRooms() {
 	}
 }
 
-func (m *Model) joinGeneral(a *Account) {
-	v := m.room(chat.Where{Name: general}, Now)
+func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.room(chat.Where{Name: general}, Now), a) }
+
+func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 	full := func(limit string) bool { return m.settings.reached(limit, m.Usage(limit, a, a, v)) }
 	if v != nil && !v.Private && !a.Guest() && !full("max-members") && !full("cluster-memberships") {
 		m.admit(v, a)
@@ -100,6 +101,8 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 		return refusal(m.refuseBody(c.Body))
 	case c.ReplyTo != 0 && (c.ReplyTo < v.FirstFor(by, Now) || c.ReplyTo > v.Last()):
 		return refusal(chat.NoSuchMessage)
+	case v.repliesOnly(by, Now) && c.Placement != chat.InThread:
+		return chat.Result{Code: chat.NotAllowed, Label: "owners-only"}
 	}
 	r := m.post(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.countMentions(v, by, m.want.message, m.quotedAuthor(e, v.Member(by, Now), c))

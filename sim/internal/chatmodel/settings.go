@@ -37,7 +37,7 @@ func newSettings(founded chat.Settings) settings {
 			"max-logins": 1000, "cluster-rooms": 100_000, "cluster-memberships": 1_000_000, "max-reactions": 50,
 		},
 	}
-	s.texts = map[string]past[string]{"contact": nil}
+	s.texts = map[string]past[string]{"contact": nil, "team-name": nil}
 	s.show(0, "push", "on")
 	s.show(0, "push-delay", "10s")
 	s.show(0, "push-hosts", "none")
@@ -211,6 +211,8 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = c.Reason
 	case chat.React:
 		text = when(!c.Remove, c.Emoji)
+	case chat.SetRoomOption:
+		text = when(c.Option == chat.OwnersOnly, ownersOnlyNotice)
 	case chat.ConfigureRoom: // whatever its notice turns out to be
 		text = when(c.Op != chat.FreeRoomName, sharedNotice+c.Name)
 	case chat.ChangeRoom:

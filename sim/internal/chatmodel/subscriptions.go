@@ -125,11 +125,12 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	}
 	if c.Parts&chat.NotifyQuiet != 0 {
 		n.QuietFrom, n.QuietTo, n.Zone, n.OffsetMin = given.QuietFrom, given.QuietTo, given.Zone, given.OffsetMin
+		n.QuietDays = given.QuietDays
 	}
 	if c.Parts&chat.NotifyText != 0 {
 		n.HideText = given.HideText
 	}
-	if c.Parts > 7 || n.PausedUntil < 0 || min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay || strings.Contains(n.Zone, " ") {
+	if c.Parts > 7 || n.QuietDays > 127 || n.PausedUntil < 0 || min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay || strings.Contains(n.Zone, " ") {
 		return refusal(chat.BadNotifySetting)
 	}
 	by.notify.set(m.at.Index, n)
@@ -150,6 +151,9 @@ func (a *Account) Silent(pos uint64, date int64) bool {
 	n := a.notify.at(pos)
 	offset, known := ZoneOffset(n.Zone)
 	minute := int((date/60_000 + int64(offset+when(!known, n.OffsetMin))) % minutesOfDay)
+	if weekday := ((date/60_000+int64(offset+when(!known, n.OffsetMin)))/minutesOfDay + 4) % 7; n.QuietDays&(1<<weekday) != 0 { // day 0 is a Thursday
+		return true
+	}
 	if n.QuietFrom > n.QuietTo { // over midnight
 		return date < n.PausedUntil || minute >= n.QuietFrom || minute < n.QuietTo
 	}
@@ -278,7 +282,7 @@ func (m *Model) notifyDifference(d *Device, r *replica.Reply) *difference {
 	return cmp.Or(differ(notifyState{n.Settings, n.ServerKey, n.Endpoint, n.Off, n.Unconfirmed, n.DelayMs}, want, fields), listsDiffer(n.Levels, levels, fields))
 }
 
-// toldNotifyChanges demands that a feed hears of each entry of the present step that changes its answer to ShowNotify.
+// toldNotifyChanges demands that a feed hears of each entry of the present step that changes its answer to ShowNotify or ListChoices.
 func (s *Server) toldNotifyChanges(f *subscription) {
 	m := s.model
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {
@@ -286,6 +290,9 @@ func (s *Server) toldNotifyChanges(f *subscription) {
 		was, wasLevels := m.notifyState(f.device, pos-1, epoch)
 		is, levels := m.notifyState(f.device, pos, epoch)
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
+		if a := f.device.Account; !slices.Equal(a.choicesAt(pos-1), a.choicesAt(pos)) && !s.pushes(f, tells) {
+			s.wrongFeed(f, "does not tell a device that its account's choices have changed", pos, "nothing", "a push")
+		}
 		if (was != is || !slices.Equal(wasLevels, levels)) && !s.pushes(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its settings for notifications have changed", pos, "nothing", "a push")
 		}

@@ -118,6 +118,7 @@ func (c *crowd) furtherMoves() []func(name string) {
 	return []func(string){
 		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
 		c.changeSubscription, c.chooseNotifications, c.answerAlert,
+		c.useOptions, c.useOptions,
 		c.useHook, c.useBot,
 		c.importAccounts, c.importConversation, c.importConversation,
 	}

@@ -24,6 +24,9 @@ func (c *crowd) changeSubscription(name string) {
 func (c *crowd) chooseNotifications(name string) {
 	n := quietMorning(pick(c, "UTC", "Asia/Kathmandu", "no zone"))
 	n.HideText, n.PausedUntil = c.oneIn(2), pick[int64](c, 0, 0, -1, chat.PausedForEver)
+	if c.model.Level() >= chat.Upkeep && c.oneIn(2) {
+		n.QuietDays = uint8(c.upTo(160))
+	}
 	v := c.conversation(name, c.oneIn(3))
 	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n}, chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})
 	c.say(c.memberOf(v), c.address(name, v), 2)

@@ -295,6 +295,8 @@ func Query(q replica.Query) string {
 		return fmt.Sprintf("preview an erasure of %q", q.Name)
 	case replica.PreviewForOperator:
 		return "an operator: " + Query(q.PreviewErasure)
+	case replica.ListChoices:
+		return "list its choices"
 	case replica.ListReports:
 		return "list the reports"
 	case replica.ListActions:

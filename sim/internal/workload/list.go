@@ -59,6 +59,7 @@ func Features() []world.Feature {
 		world.Successors(),
 		world.Collisions(),
 		jobsFeature(),
+		optionsFeature(),
 	}
 }
 

@@ -149,6 +149,8 @@ var sentences = map[string]sentence{
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
 
 	"E_BAD_NOTIFY_SETTING": {exit.Data, "the cluster does not take that notification setting", "parley notifications shows the present ones"},
+	"E_BAD_CHOICE":         {exit.Data, "the cluster does not take that choice", "use a short key and value in ASCII"},
+	"E_TOO_MANY_CHOICES":   {exit.Refused, "this account has too many stars and saved messages", "remove some of them in the page"},
 
 	// Only devices that get pushes, such as the page, get these.
 	"E_PUSH_OFF":         {exit.Refused, "this cluster sends no pushes at present", "ask whoever runs the servers"},
@@ -297,6 +299,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if d.Seq != 0 {
 		s = cmp.Or(messageSentences[code], s)
+	}
+	if code == "E_NOT_ALLOWED" && d.Label == chat.OwnersOnlyLabel {
+		s.text, s.hint = "only owners begin messages in {room}", "you can reply in the thread of a message; parley room members {conv} shows the owners"
 	}
 	if code == "E_NOT_ALLOWED" && d.Removes {
 		s.text = "only a room's owners and administrators may remove its messages"

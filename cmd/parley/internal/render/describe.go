@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 )
@@ -127,7 +126,7 @@ func describeNotify(c chat.SetNotify) string {
 		verbs = append(verbs, word(n.PausedUntil == 0, "resume", "pause"))
 	}
 	if c.Parts&chat.NotifyQuiet != 0 {
-		hours := strings.TrimSpace(format.TimeOfDay(n.QuietFrom) + "-" + format.TimeOfDay(n.QuietTo) + " " + n.Zone)
+		hours := strings.TrimSpace(QuietTimes(n) + " " + n.Zone)
 		verbs = append(verbs, "quiet "+word(n.HasQuietHours(), hours, "off"))
 	}
 	if c.Parts&chat.NotifyText != 0 {

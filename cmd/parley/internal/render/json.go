@@ -73,12 +73,15 @@ type RoomJSON struct {
 
 	RetentionSec int64 `json:"retention_sec,omitempty"` // in force
 	Deleted      bool  `json:"deleted,omitempty"`       // with the state removed: that is why
+
+	OwnersOnly bool `json:"owners_only,omitempty"`
+	AutoJoin   bool `json:"auto_join,omitempty"`
 }
 
 // RoomObject is a room in a list.
 func RoomObject(c chat.Summary) RoomJSON {
 	r := RoomJSON{V: 1, T: "room", Conv: c.FullName(), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived,
-		SharedHistory: c.SharedHistory, RetentionSec: c.RetentionSec}
+		SharedHistory: c.SharedHistory, OwnersOnly: c.OwnersOnly, AutoJoin: c.AutoJoin, RetentionSec: c.RetentionSec}
 	if c.Member {
 		r.Role = format.Role(c.Owner)
 	}

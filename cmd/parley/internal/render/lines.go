@@ -182,7 +182,8 @@ func RoomLine(c chat.Summary) string {
 	for _, fact := range []struct {
 		holds bool
 		word  string
-	}{{c.Private, "private"}, {c.SharedHistory, "shared history"}, {c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
+	}{{c.Private, "private"}, {c.SharedHistory, "shared history"}, {c.OwnersOnly, "only owners begin messages"}, {c.AutoJoin, "newcomers join"},
+		{c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
 		if fact.holds {
 			text += ", " + fact.word
 		}

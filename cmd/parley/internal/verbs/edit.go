@@ -27,7 +27,8 @@ import (
 func editCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MinimumNArgs(3)),
-		Long: `Give a message of yours another text, within a day. CONV is alice or '#ops'. SEQ is the number that
+		Long: `Give a message of yours another text, within a day; at any age if the cluster's setting edit is always.
+CONV is alice or '#ops'. SEQ is the number that
 parley history shows; last is the last one that you wrote there. - as the text is all of standard input.
 The message keeps its files.`,
 		Example:     "  parley edit '#ops' last the deploy is at ten",
@@ -180,11 +181,16 @@ func revise(m messageRef, body string) cluster.Job {
 // explainTooLate says what else can be done about a message that is older than a day.
 func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m messageRef, unsend bool) {
 	const always = "; the setting take-back, which operators change, can allow it at any age"
+	if unsend {
+		p.Text = "a message can be taken back only for a day"
+	}
 	switch rules, err := erasureRules(ctx, s); {
 	case err != nil: // an older cluster
 	case !unsend && rules.UnsendAlways:
 		p.Text = "a message can be changed only for a day"
 		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d", shell.Word(m.name), m.seq)
+	case !unsend:
+		p.Hint += "; the setting edit, which administrators change, can allow it at any age"
 	case unsend && chat.IsRoom(m.name):
 		p.Hint = fmt.Sprintf("an owner of the room or an administrator can remove it: parley remove %s %d", shell.Word(m.name), m.seq) + always
 	case unsend:

@@ -40,8 +40,8 @@ var notifyVerbs = []verb{
 		use: "resume", short: "End a pause of notifications",
 		line: `\resume`, help: "end the pause"}),
 	settingRow(parseQuiet, quietHelp, verb{
-		use: "quiet [FROM-TO [ZONE]|off]", short: "Set daily hours without notifications, such as 22:00-07:00", words: []string{"22:00-07:00", "off"},
-		line: `\quiet [FROM-TO|off]`, help: "quiet hours: 22:00-07:00; a time zone may follow"}),
+		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set hours and days without notifications, such as 22:00-07:00 sat,sun", words: []string{"22:00-07:00", "off"},
+		line: `\quiet [FROM-TO|off]`, help: "quiet hours: 22:00-07:00; sat,sun or a zone may follow"}),
 	settingRow(parsePreviews, "", verb{
 		use: "previews [on|off]", short: "Show or hide the text of messages in notifications", words: []string{"on", "off"},
 		line: `\previews [on|off]`, help: "show or hide the text of messages in them"}),

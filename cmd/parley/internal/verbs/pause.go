@@ -30,22 +30,26 @@ Messages still arrive. What is unread when the pause ends is pushed to your phon
 
 const quietHelp = `Get no notifications between two times of each day, on any device. The times are those of this machine's
 time zone, or of a ZONE such as Europe/Berlin, and follow its summer time. What is unread when the quiet
-hours end is pushed to your phone then. Without arguments, print the quiet hours.`
+hours end is pushed to your phone then. Without arguments, print the quiet hours.
+
+DAYS such as sat,sun or fri-sun are quiet from midnight to midnight. Hours alone keep the days, and days
+alone keep the hours. off ends both.`
 
 // notifySettingsJSON is those settings.
 type notifySettingsJSON struct {
-	V           int    `json:"v"`
-	T           string `json:"t"`
-	Paused      bool   `json:"paused"`
-	PausedUntil string `json:"paused_until,omitempty"` // empty: until it is resumed
-	QuietFrom   string `json:"quiet_from,omitempty"`
-	QuietTo     string `json:"quiet_to,omitempty"`
-	Zone        string `json:"zone,omitempty"`
-	Silent      bool   `json:"silent"` // a pause or quiet hours hold now
-	Previews    bool   `json:"previews"`
-	LineMode    string `json:"line_mode"` // of this device
-	Push        string `json:"push"`      // of the cluster
-	Pos         uint64 `json:"pos,omitempty"`
+	V           int      `json:"v"`
+	T           string   `json:"t"`
+	Paused      bool     `json:"paused"`
+	PausedUntil string   `json:"paused_until,omitempty"` // empty: until it is resumed
+	QuietFrom   string   `json:"quiet_from,omitempty"`
+	QuietTo     string   `json:"quiet_to,omitempty"`
+	QuietDays   []string `json:"quiet_days,omitempty"`
+	Zone        string   `json:"zone,omitempty"`
+	Silent      bool     `json:"silent"` // a pause or quiet hours hold now
+	Previews    bool     `json:"previews"`
+	LineMode    string   `json:"line_mode"` // of this device
+	Push        string   `json:"push"`      // of the cluster
+	Pos         uint64   `json:"pos,omitempty"`
 }
 
 func settingsObject(s *cluster.Session, state *replica.NotifyState, now time.Time) notifySettingsJSON {
@@ -56,7 +60,10 @@ func settingsObject(s *cluster.Session, state *replica.NotifyState, now time.Tim
 		o.PausedUntil = render.TimeJSON(n.PausedUntil)
 	}
 	if n.HasQuietHours() {
-		o.QuietFrom, o.QuietTo, o.Zone = format.TimeOfDay(n.QuietFrom), format.TimeOfDay(n.QuietTo), n.Zone
+		o.QuietDays, o.Zone = render.QuietDays(n), n.Zone
+	}
+	if n.QuietFrom != n.QuietTo {
+		o.QuietFrom, o.QuietTo = format.TimeOfDay(n.QuietFrom), format.TimeOfDay(n.QuietTo)
 	}
 	if state.Unconfirmed && !state.Off {
 		o.Push = "unconfirmed"
@@ -88,7 +95,7 @@ func quietWords(n chat.NotifySettings) string {
 		return ""
 	}
 	zone := cmp.Or(n.Zone, time.Time{}.In(time.FixedZone("", n.OffsetMin*60)).Format("UTC-07:00"))
-	return format.TimeOfDay(n.QuietFrom) + "-" + format.TimeOfDay(n.QuietTo) + " " + safe.Text(zone)
+	return render.QuietTimes(n) + " " + safe.Text(zone)
 }
 
 // settingChange is what a verb's arguments ask for.
@@ -204,8 +211,25 @@ func parsePreviews(words []string) (settingChange, error) {
 	return c, nil
 }
 
-// quietHours matches FROM-TO [ZONE]. A time may lack its minutes.
-var quietHours = regexp.MustCompile(`^(\d\d?)(?::(\d\d))? ?[-–] ?(\d\d?)(?::(\d\d))?(?: (\S+))?$`)
+const weekday = `(?:sun(?:day)?|mon(?:day)?|tue(?:sday)?|wed(?:nesday)?|thu(?:rsday)?|fri(?:day)?|sat(?:urday)?)`
+
+// quietHours matches [FROM-TO] [DAYS] [ZONE], with a space behind each. A time may lack its minutes.
+var quietHours = regexp.MustCompile(`(?i)^(?:(\d\d?)(?::(\d\d))? ?[-–] ?(\d\d?)(?::(\d\d))? )?` +
+	`((?:` + weekday + `(?:-` + weekday + `)?(?:, ?| ))*)(?:(\S+) )?$`)
+
+// parseDays reads the DAYS that quietHours has matched.
+func parseDays(text string) (days uint8) {
+	number := func(name string) int {
+		return strings.Index("sun mon tue wed thu fri sat", strings.ToLower(name[:3])) / 4
+	}
+	for part := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
+		first, last, _ := strings.Cut(part, "-")
+		for i := range (number(cmp.Or(last, first))-number(first)+7)%7 + 1 {
+			days |= 1 << ((number(first) + i) % 7)
+		}
+	}
+	return days
+}
 
 func parseQuiet(words []string) (settingChange, error) {
 	c, text := settingChange{part: chat.NotifyQuiet}, strings.Join(words, " ")
@@ -214,33 +238,39 @@ func parseQuiet(words []string) (settingChange, error) {
 		return c, nil
 	case text == "off":
 		c.set = func(n *chat.NotifySettings, _ time.Time, _ func(string) string) error {
-			n.QuietFrom, n.QuietTo, n.Zone, n.OffsetMin = 0, 0, "", 0
+			n.QuietFrom, n.QuietTo, n.QuietDays, n.Zone, n.OffsetMin = 0, 0, 0, "", 0
 			return nil
 		}
 		return c, nil
 	}
-	m := quietHours.FindStringSubmatch(text)
-	if m == nil {
-		return c, badNotifyWords("quiet", "%.60q are no quiet hours: write them as 22:00-07:00, perhaps with a time zone behind, or off", text)
+	m := quietHours.FindStringSubmatch(text + " ")
+	if m == nil || m[1]+m[5] == "" {
+		return c, badNotifyWords("quiet", "%.60q are no quiet hours: write them as 22:00-07:00 or sat,sun or both, perhaps with a time zone behind, or off", text)
 	}
 	from, fromExists := minuteOfDay(m[1], m[2])
 	to, toExists := minuteOfDay(m[3], m[4])
-	_, zoneExists := cluster.LoadZone(m[5])
+	_, zoneExists := cluster.LoadZone(m[6])
 	switch {
 	case !fromExists || !toExists:
 		return c, badNotifyWords("quiet", "%.60q are no quiet hours: a time of day is 00:00 to 24:00", text)
-	case from == to:
-		return c, badNotifyWords("quiet", "quiet hours must end at another time than they begin; for the whole day, pause notifications")
-	case m[5] != "" && !zoneExists:
-		return c, badNotifyWords("quiet", "there is no time zone %.60q: give a name such as Europe/Berlin, America/New_York or UTC", m[5])
+	case m[1] != "" && from == to:
+		return c, badNotifyWords("quiet", "quiet hours must end at another time than they begin; for whole days, name them, as in sat,sun")
+	case m[6] != "" && !zoneExists:
+		return c, badNotifyWords("quiet", "there is no time zone or day %.60q: give a name such as Europe/Berlin, America/New_York or UTC", m[6])
 	}
 	c.set = func(n *chat.NotifySettings, now time.Time, getenv func(string) string) error {
-		name := cmp.Or(m[5], machineZone(getenv("TZ"), "/etc"))
+		name := m[6]
+		if m[1] != "" {
+			n.QuietFrom, n.QuietTo = from, to
+		} else if n.QuietFrom != n.QuietTo { // the hours stay, and so does their zone
+			name = cmp.Or(name, n.Zone)
+		}
+		name = cmp.Or(name, machineZone(getenv("TZ"), "/etc"))
 		zone, known := cluster.LoadZone(name)
 		if !known {
 			return badNotifyWords("quiet", "the name of this machine's time zone is not known: put one such as Europe/Berlin behind the hours")
 		}
-		n.QuietFrom, n.QuietTo, n.Zone, n.OffsetMin = from, to, name, cluster.OffsetMin(zone, now)
+		n.QuietDays, n.Zone, n.OffsetMin = cmp.Or(parseDays(m[5]), n.QuietDays), name, cluster.OffsetMin(zone, now)
 		return nil
 	}
 	return c, nil

@@ -36,6 +36,8 @@ func TestNotificationArguments(t *testing.T) {
 		"previews off":                     chat.NotifySettings{PausedUntil: 1, HideText: true},
 		"quiet 22:00-07:30":                chat.NotifySettings{PausedUntil: 1, QuietFrom: 1320, QuietTo: 450, Zone: "Europe/Berlin", OffsetMin: 120},
 		"quiet 9 - 24:00 America/St_Johns": chat.NotifySettings{PausedUntil: 1, QuietFrom: 540, Zone: "America/St_Johns", OffsetMin: -150},
+		"quiet 22-7 Saturday, sun UTC":     chat.NotifySettings{PausedUntil: 1, QuietFrom: 1320, QuietTo: 420, Zone: "UTC", QuietDays: 0b1000001},
+		"quiet fri-mon wed":                chat.NotifySettings{PausedUntil: 1, Zone: "Europe/Berlin", OffsetMin: 120, QuietDays: 0b1101011},
 
 		"pause 30":             "give a time such as 30m",
 		"pause 0s":             "give a time such as 30m",
@@ -50,6 +52,8 @@ func TestNotificationArguments(t *testing.T) {
 		"quiet 24:01-7":        "a time of day is",
 		"quiet 22-7:60":        "a time of day is",
 		"quiet 0-24":           "must end at another time",
+		"quiet sat,son":        "no time zone or day",
+		"quiet UTC":            "write them as",
 		"quiet 22-7 Berlin":    "there is no time zone",
 		"quiet 22-7 Local":     "there is no time zone",
 		"quiet 22-7 localtime": "there is no time zone",

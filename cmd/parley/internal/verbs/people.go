@@ -46,6 +46,12 @@ var peopleVerbs = []verb{
 	configureRow(chat.HideHistory, verb{
 		use: "room unshare ROOM", short: "For owners: let members of a private room read only what was said since they joined", arguments: []argument{argRoom},
 		line: `\unshare`, help: "hide from members what came before they joined", section: linemode.InRoom}),
+	optionRow(chat.OwnersOnly, verb{
+		use: "room owners-only ROOM on|off", short: "For owners: let only owners begin messages; others reply in threads",
+		line: `\ownersonly on|off`, help: "let only owners begin messages", section: linemode.InRoom}),
+	optionRow(chat.AutoJoin, verb{
+		use: "room auto-join ROOM on|off", short: "For administrators: have new accounts join a public room",
+		line: `\autojoin on|off`, help: "have new accounts join it", section: linemode.InRoom}),
 }
 
 // personJSON is a line of the directory, or one's own profile.

@@ -27,6 +27,7 @@ import (
 // configureVerb is a verb about a room's names, its archive or its history: parley room rename, \share and the like.
 type configureVerb struct {
 	op       chat.ConfigureOp // 0: it only describes the room
+	option   chat.RoomOption  // unless it is 0, the verb sets this instead
 	words    int              // how many it takes, with the room
 	inPrompt bool             // in line mode, the room may be left out
 	usage    string           // in line mode
@@ -34,7 +35,11 @@ type configureVerb struct {
 
 // configureRow gives a row of the table the functions of a configureVerb.
 func configureRow(op chat.ConfigureOp, row verb) verb {
-	v := configureVerb{op: op, words: len(row.arguments), inPrompt: row.section == linemode.InRoom, usage: row.line}
+	return configureVerb{op: op}.complete(row)
+}
+
+func (v configureVerb) complete(row verb) verb {
+	v.words, v.inPrompt, v.usage = len(row.arguments), row.section == linemode.InRoom, row.line
 	if word, rest := linemode.CutWord(row.line); v.inPrompt {
 		v.usage = strings.TrimSpace(word + " #ROOM " + rest)
 	}
@@ -79,6 +84,9 @@ func (v configureVerb) job(words []string) (cluster.Job, error) {
 	room := format.NormalRoom(format.Room(words[0]))
 	c := chat.ConfigureRoom{Op: v.op, Room: chat.ParseWhere(room)}
 	err := checkRoomName(c.Room.Name)
+	if v.option != 0 {
+		return setRoomOption(chat.SetRoomOption{Room: c.Room, Option: v.option, On: words[1] == "on"}), cmp.Or(err, checkOnOff(words[1]))
+	}
 	switch v.op {
 	case 0:
 		return describeRoom(c.Room), err

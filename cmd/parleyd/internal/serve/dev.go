@@ -25,6 +25,7 @@ import (
 type devFlags struct {
 	data, peers string
 	policy      policyFlags
+	sample      bool
 }
 
 // DevCommand returns parleyd dev.
@@ -45,12 +46,16 @@ func DevCommand(io cli.Stdio) *cobra.Command {
 	}
 	cli.DataFlag(cmd.Flags(), &f.data, "keep the directories of the servers in `DIR`")
 	cmd.Flags().StringVar(&f.peers, "peers", setup.DefaultPeers, "the servers, as `NAME=HOST:PORT` with commas")
+	cmd.Flags().BoolVar(&f.sample, "sample", false, "fill a new cluster with a made-up team: 50 people, 40 rooms, threads and files")
 	f.policy.add(cmd)
 	return cmd
 }
 
 func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	members, err := setup.ParsePeers(f.peers)
+	if err == nil && f.sample {
+		err = f.checkSample(members)
+	}
 	if err != nil {
 		return err
 	}
@@ -59,7 +64,7 @@ func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	}
 	f.policy.tellTeam(io.Err, f.dir(members[0]))
 	var invite []byte
-	if home, err := realnet.LoadHome(f.dir(members[0])); err == nil && home.Settings.InviteOnly {
+	if home, err := realnet.LoadHome(f.dir(members[0])); err == nil && home.Settings.InviteOnly && !f.sample {
 		dir := f.dir(members[0])
 		invite = home.FirstInvite()
 		if err := errors.Join(realnet.MakeKey(dir), setup.TellFirstInvite(io, dir, &home.Birth)); err != nil {
@@ -75,7 +80,16 @@ func (f *devFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	}
 	pageLine, page := serveDevPage(members, invite)
 	defer page.Close()
-	return d.watch(cmd.Context(), chatLine(f.peers, members, invite != nil)+"\n"+pageLine)
+	ready := chatLine(f.peers, members, invite != nil) + "\n" + pageLine
+	if f.sample && d.awaitListening() {
+		signIn, err := f.fillSample(cmd.Context(), members)
+		if err != nil {
+			d.stop()
+			return err
+		}
+		ready = strings.Replace(ready, "1|ada", "2|ada", 1) + "\n" + strings.TrimSpace(signIn)
+	}
+	return d.watch(cmd.Context(), ready)
 }
 
 func chatLine(peers string, members []realnet.Member, inviteOnly bool) string {
@@ -224,17 +238,24 @@ func (d *dev) follow(c *child, stdout io.Reader) {
 	d.ended <- c
 }
 
+// awaitListening returns true when all children listen, and false if one ends before.
+func (d *dev) awaitListening() bool {
+	for _, c := range d.children {
+		select {
+		case <-c.listening:
+		case <-c.done:
+			return false
+		}
+	}
+	return true
+}
+
 // watch runs until ctx ends or no child is left.
 func (d *dev) watch(ctx context.Context, ready string) error {
 	go func() { // ends with the children at the latest
-		for _, c := range d.children {
-			select {
-			case <-c.listening:
-			case <-c.done:
-				return
-			}
+		if d.awaitListening() {
+			fmt.Fprintln(d.log, ready)
 		}
-		fmt.Fprintln(d.log, ready)
 	}()
 	for left := len(d.children); left > 0; left-- {
 		select {

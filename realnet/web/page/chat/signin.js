@@ -2,7 +2,7 @@
 
 /** @import { Child, Values } from '../lib/dom.js' */
 import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from '../lib/dom.js';
-import { state } from '../lib/state.js';
+import { state, teamName } from '../lib/state.js';
 import { request } from '../net/connection.js';
 import { Refusal, explain } from '../net/refusals.js';
 import { clearNotifications } from './installed.js';
@@ -55,7 +55,8 @@ export function showCard(title, text, ...content) {
  */
 export function signIn(why = '', unsent = []) {
   clearNotifications();
-  const { policy, clusterName } = state.hello;
+  const { policy } = state.hello;
+  const team = teamName() === 'Parley' ? 'Parley' : `${teamName()} on Parley`;
   const invite = location.pathname === '/join' && location.hash ? `/join${location.hash}` : '';
   const lastName = localStorage.getItem('name') ?? '';
   let resolve = () => {};
@@ -85,7 +86,7 @@ export function signIn(why = '', unsent = []) {
     const names = signupNames();
     const all = [names.fields, passwordField(true), (cutOff || (policy.inviteOnly && !invite)) &&
       field('Invite', 'code', {}, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
-    showCard('Create your account', invite ? `You are invited to ${clusterName} on Parley.` : `Join ${clusterName} on Parley.`,
+    showCard('Create your account', invite ? `You are invited to ${team}.` : `Join ${team}.`,
       form(all, 'Create account', ({ code = invite, password }) => names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {}))),
       el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')));
   }
@@ -98,7 +99,7 @@ export function signIn(why = '', unsent = []) {
 
   function showLogin() {
     const fields = [field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }), passwordField(false)];
-    showCard('Sign in', why || `Welcome back to ${clusterName}.`, form(fields, 'Sign in', logIn),
+    showCard('Sign in', why || `Welcome back to ${teamName()}.`, form(fields, 'Sign in', logIn),
       !policy.openAuth && el('p.hint', button('Forgot your password?', async () => (await directory()).showForgotten(showLogin), '.link')),
       unsent.length > 0 && [el('p.hint', 'When you are back, you can send these again or discard them:'), unsent.map((line) => el('blockquote', line.text))],
       !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));

@@ -40,8 +40,9 @@ export const state = {
  * @property {[c: Conversation, root: number]} typed the user has changed the text of a new message
  * @property {[replies: Received.Message[]]} seen the user has seen these replies in threads for the first time
  * @property {[]} counted the list of conversations was drawn anew
- * @property {[]} notifyChanged the settings for notifications, or the device's subscription, are others now
+ * @property {[]} notifyChanged the settings for notifications, the device's subscription or the account's choices are others now
  * @property {[]} upgraded another feature level is in force
+ * @property {[]} renamed the team has another name
  * @property {[]} erasing a server has erased something in bulk, or a retention has changed. parts/erasure/erasure.js asks what
  * @property {[isErased: IsErased, accounts: boolean]} erased whoever has copies of these messages drops them. accounts: reactions have gone too
  * @property {[]} opened state.open or state.thread names another conversation or thread
@@ -49,7 +50,7 @@ export const state = {
 
 /** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
 const listeners = {
-  online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [],
+  online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [], renamed: [],
   activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
 };
 
@@ -113,6 +114,9 @@ export const isRoom = (conversation) => conversation.name.startsWith('#');
 
 /** isGroup goes by the name, which lists the members. No other name has a comma. @param {{name: string}} conversation */
 export const isGroup = (conversation) => conversation.name.includes(',');
+
+// teamName is the setting team-name, or else the cluster's name. "home" is only the default of parleyd init.
+export const teamName = () => state.hello.policy.teamName?.trim() || (state.hello.clusterName === 'home' ? 'Parley' : state.hello.clusterName);
 
 // knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles, groups, threads, typing.
 export const knowsLevel7 = () => state.hello.level >= 7;

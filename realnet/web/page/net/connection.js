@@ -21,6 +21,7 @@ export { request } from './servers.js';
  * @property {'actions'} listActions
  * @property {'rooms'} listAllRooms
  * @property {'page'} listBlocked
+ * @property {'choices'} listChoices
  * @property {'listing'} listConversations
  * @property {'devices'} listDevices
  * @property {'erased'} listErased
@@ -227,6 +228,8 @@ function receive({ error, hello, servers, address, attached = [], pushes = [], r
   const was = state.hello;
   if (hello) state.hello = hello;
   if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
+  if (state.hello.policy.teamName !== was.policy.teamName) emit('renamed');
+  if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open); // its messages have other actions
   if (servers) learnServers(servers);
   own = address || own;
   for (const { index, check } of [...attached, ...pushes, ...replies]) {

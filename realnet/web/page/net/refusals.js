@@ -61,6 +61,7 @@ const limited = (otherwise) => (reply) => {
 const TEXTS = {
   E_BAD_EMOJI: 'A reaction is one emoji, of up to 64 bytes.',
   E_BAD_GROUP: 'A group has 3 to 9 people, counting you. For more, create a room.',
+  E_BAD_CHOICE: 'The servers do not take this choice. Load the page again.',
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: 'That password is wrong.',
   E_BAD_REQUEST: (reply) => (!knowsLevel7() ? 'This server runs an older version of Parley. This works once it is upgraded.'
@@ -81,7 +82,7 @@ const TEXTS = {
   E_NO_SUCH_ROOM: 'There is no such room, or it is archived.',
   E_NO_SUCH_USER: 'Nobody here has that name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
-  E_NOT_ALLOWED: 'You are not allowed to do that.',
+  E_NOT_ALLOWED: (reply) => (reply.result?.label === 'owners-only' ? 'Only owners begin messages in this room. You can reply in threads.' : 'You are not allowed to do that.'),
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
   E_OFFLINE: 'There is no connection. Try again when it is back.',
@@ -99,6 +100,7 @@ const TEXTS = {
   E_SUSPENDED: 'This account is suspended. Ask an administrator.',
   E_TOO_LARGE: limited('The text is too long.'),
   E_TOO_LATE: 'A message can be changed for one day only.',
+  E_TOO_MANY_CHOICES: 'You have 1,000 stars, saved messages and closed conversations. Remove some first.',
   E_TOO_MANY_BLOCKED: `You cannot block more people. ${setting('max-blocked')}`,
   E_TOO_MANY_DEVICES: `This account has too many devices. Sign out one of them, under Settings and Devices. ${setting('max-devices')}`,
   E_TOO_MANY_GUESSES: (reply) => `Too many wrong passwords. ${again(reply)}`,

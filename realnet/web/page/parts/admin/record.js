@@ -2,7 +2,7 @@
 
 /** @import { Section } from './admin.js' */
 import { button, el } from '../../lib/dom.js';
-import { state } from '../../lib/state.js';
+import { state, teamName } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { dateAndTime } from '../../chat/text.js';
 import { setText, showRows } from './elements.js';
@@ -54,6 +54,6 @@ async function download() {
     ({ next } = found);
   } while (next);
   const href = URL.createObjectURL(new Blob([JSON.stringify(all, null, 2), '\n'], { type: 'application/json' }));
-  el('a', { href, download: `${state.hello.clusterName}-actions.json` }).click();
+  el('a', { href, download: `${teamName()}-actions.json` }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60000);
 }

@@ -13,6 +13,9 @@ import { row, showRows } from './elements.js';
  * @type {Record<string, Record<string, string[] | undefined>>}
  */
 const WORDS = {
+  'Team': {
+    'team-name': ['Team name', 'Shown above the conversations, in invitations, and to everybody who signs in.'],
+  },
   'Signing up and in': {
     'registration': ['Who can sign up', 'Whether new people can create an account, and need an invite for it.'],
     'login-policy': ['Devices at a time', 'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.'],
@@ -29,7 +32,8 @@ const WORDS = {
     'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
     'daily-bytes': ['Text per day', 'How many bytes one account can write in a day.'],
     'max-queue': ['Waiting messages', 'How many can wait for somebody who is away. Then further direct messages are refused.'],
-    'take-back': ['Taking back', 'For how long authors can take a message back. Edits are always limited to a day. Only an operator can change this.'],
+    'edit': ['Editing', 'For how long authors can edit a message. An edit erases the earlier text.'],
+    'take-back': ['Taking back', 'For how long authors can take a message back. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
@@ -70,7 +74,7 @@ const CHOICES = {
   'registration=open': 'Anybody', 'registration=invite': 'Invited people', 'registration=closed': 'Nobody',
   'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
   'auth=password': 'Needed', 'auth=open': 'None',
-  'take-back=day': 'For a day', 'take-back=always': 'At any age',
+  'take-back=day': 'For a day', 'take-back=always': 'At any age', 'edit=day': 'For a day', 'edit=always': 'At any age',
   'push=on': 'On', 'push=off': 'Off',
 };
 

@@ -2,7 +2,7 @@
 
 import { button, checkbox, confirm, dialog, el, field, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state } from '../../lib/state.js';
+import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { notifying, showOnDemand } from '../../chat/on_demand.js';
@@ -18,7 +18,7 @@ export function showAccount() {
   const { openAuth, multiLogin } = state.hello.policy;
   const { name, admin, guest, bot } = state.me;
   dialog(labelOf(name),
-    el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${state.hello.clusterName}, on `, el('bdi', state.me.label),
+    el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `, el('bdi', state.me.label),
       '. Signing out deletes your drafts in this browser.'),
     el('div.buttons', knowsLevel7() && button('Edit profile', editProfile), button('Notifications', showNotifications),
       button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && !bot && button('Change password', changePassword), button('Blocked people', showBlocked),

@@ -2,7 +2,7 @@
 // A personal invite is such a link for an account without a password, and has /welcome behind it. That changes only the words.
 
 import { button, el, field, fill, form, isolated } from '../../lib/dom.js';
-import { state } from '../../lib/state.js';
+import { state, teamName } from '../../lib/state.js';
 import { request } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { deviceLabel, newPasswordField, refreshPolicy, showCard } from '../../chat/signin.js';
@@ -10,8 +10,8 @@ import { deviceLabel, newPasswordField, refreshPolicy, showCard } from '../../ch
 let unanswered = false; // an attempt may have used the link. Then the new password works
 
 function whomToAsk() {
-  const { policy: { contact }, clusterName } = state.hello;
-  return contact ? `For a reset link, contact: ${isolated(contact)}` : `Ask an administrator of ${clusterName} for a reset link.`;
+  const { contact } = state.hello.policy;
+  return contact ? `For a reset link, contact: ${isolated(contact)}` : `Ask an administrator of ${teamName()} for a reset link.`;
 }
 
 /** @param {() => unknown} showLogin */
@@ -61,10 +61,9 @@ export function resetPassword(signedInAs) {
   addEventListener('hashchange', () => location.reload()); // another link was pasted
   if (!link) return showCard('This link is cut off', ['Copy all of it into the address bar. ', whomToAsk()], other);
   const replaced = signedInAs && signedInAs.toLowerCase() !== link.name.toLowerCase() && ` It signs ${signedInAs} out of this browser.`;
-  const { clusterName } = state.hello;
   const [title, text, label] = link.welcome
-    ? [`Welcome to ${clusterName}`, 'Your account and your conversations are here already. Choose your password to begin.', 'Password']
-    : ['Choose a new password', `This signs you in to ${clusterName}, and signs out your other devices.`, 'New password'];
+    ? [`Welcome to ${teamName()}`, 'Your account and your conversations are here already. Choose your password to begin.', 'Password']
+    : ['Choose a new password', `This signs you in to ${teamName()}, and signs out your other devices.`, 'New password'];
   const fields = [field('Account name', 'name', { autocomplete: 'username', value: link.name, readOnly: true }), newPasswordField('password', '', label)];
   return showCard(title, [text, replaced],
     form(fields, 'Set password and sign in', async ({ password }) => {

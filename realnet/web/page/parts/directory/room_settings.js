@@ -1,9 +1,10 @@
-// A room's name, its old names, who reads its history, how long it keeps that, its webhooks, and bringing it back from the archive.
+// A room's name, its old names, who writes and joins, who reads its history, how long it keeps that, its webhooks, and bringing it back from the archive.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
-import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
+import { hasErasure, hasLevel8, knowsLevel7, state } from '../../lib/state.js';
 import { NAME_RULE } from '../../net/refusals.js';
+import { runNow } from '../../net/sender.js';
 import { keptFor } from '../../chat/conversations.js';
 import { administration } from '../../chat/on_demand.js';
 import { oneLine, runLevel7, titleOf } from '../../chat/people.js';
@@ -49,6 +50,23 @@ export function renderErasure(c) {
   ];
 }
 
+/** renderOptions shows an option if it is on, or the user can change it. @param {Received.Summary} c @param {boolean} manages @param {() => unknown} showAgain */
+function renderOptions(c, manages, showAgain) {
+  /** @param {string} label @param {'OWNERS_ONLY' | 'AUTO_JOIN'} option @param {boolean} on */
+  const change = (label, option, on) => button(label, async () => {
+    const isShown = thisDialog();
+    await runNow({ setRoomOption: { room: { id: c.id }, option: `ROOM_OPTION_${option}`, on } });
+    if (isShown()) await showAgain();
+  });
+  const setsJoining = state.me.admin && !c.private && c.name.toLowerCase() !== '#general';
+  return [
+    (manages || c.ownersOnly) && setting('Writing', c.ownersOnly ? 'Only owners begin messages. Others reply in threads.' : 'All members begin messages.',
+      manages && change(c.ownersOnly ? 'Allow everybody' : 'Limit to owners', 'OWNERS_ONLY', !c.ownersOnly)),
+    (setsJoining || c.autoJoin) && setting('Newcomers', c.autoJoin ? 'Every new member of the team is added.' : 'They join if they want to.',
+      setsJoining && change(c.autoJoin ? 'Stop adding' : 'Add newcomers', 'AUTO_JOIN', !c.autoJoin)),
+  ];
+}
+
 /** @param {Received.Listing} listing @param {boolean} manages @param {() => unknown} showAgain */
 export function renderSettings({ conversations: [c], members, oldNames }, manages, showAgain) {
   /** @param {'RENAME' | 'FREE_NAME' | 'UNARCHIVE' | 'SHARE_HISTORY' | 'HIDE_HISTORY'} op @param {string} [name] */
@@ -79,6 +97,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
       changes && Object.assign(button('Free', () => free(name)), { ariaLabel: `Free ${name}` }))),
     c.private && setting('History', c.sharedHistory ? 'Members read all of it, whenever they joined.' : 'Members read only what was said since they joined.',
       changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share))),
+    hasLevel8() && !c.archived && renderOptions(c, changes, showAgain),
     manages && setting('Webhooks', 'Programs post here, such as alerts or builds.', button('Manage webhooks', () => showHooks(c))),
     renderErasure(c),
   ];

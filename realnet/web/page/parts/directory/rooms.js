@@ -3,7 +3,7 @@
 
 /** @import { Alerts, Conversation } from '../../chat/conversations.js' */
 /** @import { Op } from '../../chat/rooms.js' */
-import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, load, thisDialog } from '../../lib/dom.js';
+import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf, load, reconcile, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { isRoom, knowsLevel7, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -23,20 +23,57 @@ const topicField = (value = '') => field('Topic (optional)', 'topic', { required
 /** @param {string} name */
 const cardButton = (name) => button([avatarOf(name, true), el('span.name', nameOf(name, true))], () => showCard(name), '.quiet');
 
+const ROOMS_AT_ONCE = 100;
+
+/** plain leaves out case, accents, and what stands between the words of a room's name. @param {string} text */
+const plain = (text) => text.normalize('NFKD').toLowerCase().replace(/[\u0300-\u036f]/g, '').replace(/[#._-]/g, ' ');
+
+/** @param {Received.Summary} c */
+const renderListed = (c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', headingOf(c)),
+  el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
+    c.topic && [' · ', el('bdi', c.topic)])));
+
+// browseRooms fetches all rooms, so that its filter also finds those that it does not show yet.
 export function browseRooms() {
-  const list = el('ul.rows');
-  const more = el('div');
-  /** @param {string} after @returns {Promise<void>} */
-  const loadPage = (after) => load(more, async () => {
-    const { listing } = await askNow({ listRooms: { after, limit: 100 } });
-    list.append(...listing.conversations.map((c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', headingOf(c)),
-      el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
-        c.topic && [' · ', el('bdi', c.topic)])))));
-    return listing.more && button('More', () => loadPage(listing.conversations.at(-1)?.name ?? ''));
+  /** @type {{c: Received.Summary, text: string}[]} */
+  const rooms = [];
+  const [list, found, more, asking] = [el('ul.rows'), el('p.hint', { role: 'status' }), el('div'), el('div')];
+  let [typed, most] = ['', ROOMS_AT_ONCE];
+  function draw() {
+    const words = plain(typed).split(/\s+/);
+    const hits = rooms.filter(({ text }) => words.every((word) => text.includes(word)));
+    reconcile(list, hits.slice(0, most), ({ c }) => `${c.id}`, ({ c }) => renderListed(c));
+    fill(found, rooms.length > 0 && (hits.length > 0 ? count(hits.length, 'room') : 'No room has that in its name or topic.'));
+    fill(more, hits.length > most && button('More', () => {
+      most += ROOMS_AT_ONCE;
+      draw();
+      list.querySelectorAll('a')[most - ROOMS_AT_ONCE].focus();
+    }));
+  }
+  const filter = field('Filter by name or topic', 'filter', {
+    required: false,
+    oninput(event) {
+      [typed, most] = [inputOf(event).value, ROOMS_AT_ONCE];
+      draw();
+    },
+    onkeydown(event) {
+      if (event.key !== 'Enter' || event.isComposing || !typed) return;
+      event.preventDefault();
+      list.querySelector('a')?.click();
+    },
   });
   dialog('Rooms', el('div.buttons', !state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms),
-    state.me.admin && button('Clean up', cleanRooms)), list, more);
-  return loadPage('');
+    state.me.admin && button('Clean up', cleanRooms)), filter, found, list, more, asking);
+  const isShown = thisDialog();
+  return load(asking, async () => {
+    for (let goesOn = true; goesOn && isShown();) {
+      const { listing } = await askNow({ listRooms: { after: rooms.at(-1)?.c.name, limit: 1000 } });
+      rooms.push(...listing.conversations.map((c) => ({ c, text: plain(`${c.name} ${c.topic}`) })));
+      goesOn = listing.more;
+      draw();
+    }
+    return null;
+  });
 }
 
 export function createRoom() {

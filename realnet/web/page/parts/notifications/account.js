@@ -18,7 +18,7 @@ export const PAUSED_FOR_EVER = Number.MAX_SAFE_INTEGER;
 const LEVELS = { '': 'NOTIFY_LEVEL_UNSPECIFIED', all: 'NOTIFY_LEVEL_EVERYTHING', mentions: 'NOTIFY_LEVEL_MENTIONS', mute: 'NOTIFY_LEVEL_NOTHING' };
 const PARTS = { pause: 1, quiet: 2, text: 4 };
 /** @type {Received.NotifySettings} */
-const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, zone: '', offsetMin: 0, hideText: false };
+const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone: '', offsetMin: 0, hideText: false };
 const TICK_MS = 15000;
 
 /** @type {Received.NotifyState | null} what the cluster has said last. null: nothing yet, or it is below level 7 */
@@ -129,22 +129,24 @@ export async function changeSettings(part, values) {
 
 export const isPaused = () => settings().pausedUntil > Date.now();
 
-/** @param {Received.NotifySettings} s */
-function minuteOfDay({ zone, offsetMin }) {
+/** localTime gives the weekday, from 0 for Sunday, and the minute of the day. @param {Received.NotifySettings} s */
+function localTime({ zone, offsetMin }) {
+  const date = new Date();
   try {
-    const [hours, minutes] = new Date().toLocaleTimeString('en-GB', { timeZone: zone, hourCycle: 'h23' }).split(':').map(Number);
-    return hours * 60 + minutes;
-  } catch {
-    return (Math.floor(Date.now() / 60000) + offsetMin) % 1440; // this browser does not know the zone
+    const [hours, minutes] = date.toLocaleTimeString('en-GB', { timeZone: zone, hourCycle: 'h23' }).split(':').map(Number);
+    return ['SunMonTueWedThuFriSat'.indexOf(date.toLocaleDateString('en-US', { timeZone: zone, weekday: 'short' })) / 3, hours * 60 + minutes];
+  } catch { // this browser does not know the zone
+    date.setTime(date.getTime() + offsetMin * 60000);
+    return [date.getUTCDay(), date.getUTCHours() * 60 + date.getUTCMinutes()];
   }
 }
 
 // isSilent says whether a pause or quiet hours hold, as NotifySettings.Silent in core/chat does.
 export function isSilent() {
-  const { quietFrom: from, quietTo: to } = settings();
-  if (isPaused() || from === to) return isPaused();
-  const now = minuteOfDay(settings());
-  return from < to ? from <= now && now < to : from <= now || now < to;
+  const { quietFrom: from, quietTo: to, quietDays } = settings();
+  if (isPaused() || (from === to && !quietDays)) return isPaused();
+  const [day, now] = localTime(settings());
+  return Boolean(quietDays & (1 << day)) || (from <= to ? from <= now && now < to : from <= now || now < to);
 }
 
 for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refresh);

@@ -3,7 +3,7 @@
 /** @import { Child } from '../../lib/dom.js' */
 import { $, button, checkbox, dialog, el, field, fill, focusKeeper, form, icon, inputOf, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { on, state, store, stored } from '../../lib/state.js';
+import { hasLevel8, on, state, store, stored } from '../../lib/state.js';
 import { call } from '../../net/connection.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { textsIn } from '../../net/sender.js';
@@ -59,7 +59,7 @@ export function showNotifications() {
       !state.hello.policy.multiLogin && el('p.hint', 'This cluster allows one device at a time. Once you sign in on another, this one gets no notifications.')),
     hasAccountSettings() ? [
       section('pause', 'Pause on all devices', part(el('div.notify'), describePause, renderPause)),
-      section('quiet', 'Quiet hours', part(el('div.notify'), describeQuiet, renderQuiet)),
+      section('quiet', 'Quiet hours', part(el('div.notify'), describeQuiet, renderQuiet), hasLevel8() && renderDays()),
       section('text', 'Privacy', part(el('div'), () => settings().hideText, renderHideText)),
     ] : el('p.hint', 'A pause, quiet hours and hiding the text also need upgraded servers.'));
   $('dialog-title').focus(); // not a field of the quiet hours, far below
@@ -167,7 +167,30 @@ function describeQuiet() {
 }
 
 /** @param {number} quietFrom @param {number} quietTo */
-const setQuiet = (quietFrom, quietTo) => changeSettings('quiet', { quietFrom, quietTo, zone: ownZone(), offsetMin: -new Date().getTimezoneOffset() });
+const setQuiet = (quietFrom, quietTo) => changeQuiet(() => ({ quietFrom, quietTo, ...here() }));
+
+const here = () => ({ zone: ownZone(), offsetMin: -new Date().getTimezoneOffset() });
+
+let changing = Promise.resolve();
+
+/**
+ * changeQuiet makes one change after the other, because a command has the hours and all days.
+ * @param {(present: Received.NotifySettings) => Sent.NotifySettings} change
+ */
+const changeQuiet = (change) => changing = changing.catch(() => {}).then(() => changeSettings('quiet', { ...settings(), ...change(settings()) }));
+
+/** @param {number} day 0 is Sunday */
+function renderDay(day) {
+  const bit = 1 << day;
+  /** @param {boolean} isQuiet */
+  const set = (isQuiet) => changeQuiet(({ quietFrom, quietTo, quietDays }) => (
+    { quietDays: isQuiet ? quietDays | bit : quietDays & ~bit, ...(quietFrom === quietTo && here()) }));
+  const label = new Date(2023, 0, 1 + day).toLocaleDateString('en', { weekday: 'short' });
+  return part(el('span'), () => Boolean(settings().quietDays & bit),
+    (checked) => checkbox(label, 'day', { id: `notify-day-${day}`, checked, onchange: (event) => toggled(event, set(inputOf(event).checked)) }));
+}
+
+const renderDays = () => el('fieldset', el('legend', 'No notifications all day on'), [1, 2, 3, 4, 5, 6, 0].map(renderDay));
 
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -187,7 +210,7 @@ function renderQuiet({ quietFrom, quietTo, zone, holds }) {
   named('save', /** @type {HTMLButtonElement} */ (hours.lastChild));
   const written = (/** @type {number} */ minutes) => clock(new Date(2000, 0, 1, 0, minutes));
   return [box, hours, el('p.hint', { role: 'status' }, `Quiet from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}. `,
-    holds && 'That is now. ', zone !== ownZone() && `Save changes the zone to this device’s, ${ownZone()}.`)];
+    holds && 'It is quiet now. ', zone !== ownZone() && `Save changes the zone to this device’s, ${ownZone()}.`)];
 }
 
 /** @param {string} time such as 22:30 */

@@ -1,0 +1,74 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// optionRow completes the row of a verb that takes a room, and on or off.
+func optionRow(option chat.RoomOption, row verb) verb {
+	row.arguments, row.words = []argument{argRoom, argWord}, []string{"on", "off"}
+	return configureVerb{option: option}.complete(row)
+}
+
+func checkOnOff(word string) error {
+	if word != "on" && word != "off" {
+		return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("an option of a room can be on or off, not %.40q", word)}
+	}
+	return nil
+}
+
+func setRoomOption(c chat.SetRoomOption) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		sameHistory := s.SameHistory()
+		l, err := s.Listing(ctx, replica.ListMembers{Room: c.Room}, c.Room.Name)
+		if err = cmp.Or(err, sameHistory()); err != nil {
+			return r, err
+		}
+		room := l.Conversations[0]
+		c.Room.ID = room.ID
+		reply, err := s.Decide(ctx, c, problem.Details{Room: room.Name})
+		if c.Option == chat.AutoJoin && problem.HasCode(err, string(chat.NotAllowed)) {
+			explainAutoJoin(problem.From(err), room, c.On)
+			return r, err
+		} else if err != nil {
+			return r, explainConfigureRefusal(ctx, s, chat.ConfigureRoom{}, room, err)
+		}
+		state, text := optionWords(c)
+		out := render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID), State: state, Pos: uint64(reply.Pos.Index)}
+		return cluster.Decided(reply, out, safe.Text(fmt.Sprintf(text, room.Name))), nil
+	}
+}
+
+func optionWords(c chat.SetRoomOption) (state, text string) {
+	switch {
+	case c.Option == chat.OwnersOnly && c.On:
+		return "owners-only on", "Only owners begin messages in %s. Other members reply in threads."
+	case c.Option == chat.OwnersOnly:
+		return "owners-only off", "All members begin messages in %s."
+	case c.On:
+		return "auto-join on", "New accounts join %s. Existing ones are not added."
+	}
+	return "auto-join off", "New accounts do not join %s."
+}
+
+func explainAutoJoin(p *problem.Error, room chat.Summary, on bool) {
+	switch {
+	case room.Private:
+		p.Text, p.Hint = room.Name+" is private, and newcomers join only public rooms", "a member can invite them"
+	case format.SameName(room.Name, chat.General) && !on:
+		p.Text, p.Hint = "newcomers always join "+chat.General, "they can leave it"
+	default:
+		p.Text, p.Hint = "only an administrator chooses the rooms that newcomers join", "parley people shows the administrators"
+	}
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// The sample has its people and rooms, and a morning's messages wait for ada. It is made once, and only in a new cluster.
+func TestDevSample(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	data, addresses := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1)
+	start := func() *devRun {
+		d := startDev(t, data, addresses, "--sample", "--team")
+		d.says(`sign in as ada, with the password "passwordpassword"`)
+		return d
+	}
+	start().end(syscall.SIGINT)
+	d, ada := start(), realnettest.NewPerson("ada", "passwordpassword", addresses)
+	defer ada.Close()
+	must := func(r replica.Reply, err error) replica.Reply {
+		t.Helper()
+		if err != nil || r.Code != "" {
+			t.Fatal(r.Code, err)
+		}
+		return r
+	}
+	must(ada.Command(t.Context(), chat.Login{Name: "ada"}))
+	var unread, mentions uint64
+	for _, c := range must(ada.Query(t.Context(), replica.ListConversations{Groups: true})).Listing.Conversations {
+		unread, mentions = unread+c.Unread, mentions+c.Mentions
+	}
+	people := len(must(ada.Query(t.Context(), replica.List{})).Page.Names)
+	rooms := len(must(ada.Query(t.Context(), replica.ListRooms{})).Listing.Conversations)
+	if people != 50 || rooms != 40 || unread < 180 || unread > 220 || mentions != 4 {
+		t.Errorf("%d people, %d rooms, %d unread, %d mentions; want 50, 40, about 200, and 4", people, rooms, unread, mentions)
+	}
+	d.end(syscall.SIGINT)
+	if err := os.Remove(filepath.Join(data, "sample.txt")); err != nil {
+		t.Fatal(err)
+	}
+	says(t, cli.ExitConfig, "only a new one", "dev", "--sample", "--data", data, "--peers", d.peers)
+}

@@ -1,0 +1,171 @@
+// Package sample fills a new cluster with a made-up team, for parleyd dev --sample.
+//
+// The past days are an import, which needs no passwords and can give messages their dates. An import mentions nobody, so a few people
+// then sign in and write this morning's messages (morning.go). The names and the past are in texts.go.
+package sample
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// visitor is the account for whoever tries the sample.
+const visitor = "ada"
+
+// team is the sample while it is made. After its first error, it does nothing more.
+type team struct {
+	ctx      context.Context
+	dir      string
+	home     *realnet.Home
+	cluster  *realnet.Import
+	password string
+	random   *rand.Rand
+	err      error
+
+	people []chat.UID // the visitor first
+	alerts chat.UID
+	marks  []chat.MarkRead // the visitor's
+}
+
+// Fill makes the sample through the server that runs in dir. It returns a line that says how to sign in.
+func Fill(ctx context.Context, dir string) (signIn string, err error) {
+	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
+	defer stop()
+	t := &team{ctx: ctx, dir: dir, random: rand.New(rand.NewPCG(1, 1))}
+	if t.home, err = realnet.LoadHome(dir); err != nil {
+		return "", err
+	}
+	if t.cluster, err = realnet.OpenImport(ctx, dir); err != nil {
+		return "", err
+	}
+	defer t.cluster.Close()
+	signIn = "sign in as " + visitor
+	if set := t.home.Settings; !set.OpenAuth {
+		t.password = strings.Repeat("password", max(1, (set.MinPassword+7)/8))
+		signIn += fmt.Sprintf(", with the password %q", t.password)
+	}
+	t.setName()
+	t.addPeople()
+	for i, line := range lines(rooms) {
+		t.addRoom(i, line)
+	}
+	t.writeMorning()
+	return signIn, t.err
+}
+
+func lines(text string) []string { return strings.Split(strings.TrimSpace(text), "\n") }
+
+func (t *team) check(doing string, err error) {
+	if t.err == nil && err != nil {
+		t.err = fmt.Errorf("%s: %w", doing, err)
+	}
+}
+
+func (t *team) operate(cmd chat.Command) chat.Result {
+	if t.err != nil {
+		return chat.Result{}
+	}
+	r, err := t.cluster.Operate(t.ctx, cmd)
+	t.check(chat.InfoOf(cmd).Name, err)
+	return r
+}
+
+// setName also waits until the new cluster has a leader and its feature level.
+func (t *team) setName() {
+	for {
+		_, err := t.cluster.Operate(t.ctx, chat.Set{Name: "team-name", Value: "Lantern Maps"})
+		if err == nil || t.ctx.Err() != nil {
+			t.check("wait for the cluster", err)
+			return
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func (t *team) addPeople() {
+	for i, person := range strings.Split(people, ",") {
+		name, shown, _ := strings.Cut(strings.TrimSpace(person), " ")
+		account := chat.ImportAccount{Source: "sample " + name, Name: name, Role: chat.AsMember, DisplayName: shown, Title: titles[i%len(titles)]}
+		t.people = append(t.people, t.operate(account).UID)
+	}
+	t.alerts = t.operate(chat.ImportAccount{Source: "sample monitor", Name: "monitor", Role: chat.AsLabel}).UID
+	t.operate(chat.SetRole{Name: visitor, Admin: true})
+}
+
+// The order of the rooms decides who is in them, and what is unread.
+const (
+	roomsOfAll    = 6
+	roomsWithNews = 22
+	roomsJoined   = 32 // by the visitor
+)
+
+func (t *team) addRoom(place int, line string) {
+	name, topic, _ := strings.Cut(line, " ")
+	name, private := strings.CutSuffix(name, "*")
+	others := slices.Clone(t.people[1:])
+	if place >= roomsOfAll {
+		t.random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+		others = others[:4+t.random.IntN(16)]
+	}
+	id := t.operate(chat.BeginImport{Source: "sample " + name, Name: name, Private: private}).Conversation
+	messages := t.history(id, name, others)
+	if t.err == nil {
+		_, err := t.cluster.Messages(t.ctx, messages)
+		t.check("fill "+name, err)
+	}
+	room := chat.FinishImport{Conversation: id, Name: name, Topic: topic, Members: others, Owners: []chat.UID{others[0]}}
+	if place < roomsJoined {
+		room.Members = append(room.Members, t.people[0])
+	}
+	if place < roomsJoined && place%3 == 0 {
+		room.Owners = append(room.Owners, t.people[0])
+	}
+	t.operate(room)
+	if place < roomsWithNews {
+		read := max(0, len(messages)-5-t.random.IntN(12))
+		t.marks = append(t.marks, chat.MarkRead{In: chat.Where{ID: id}, Seq: uint64(read), Back: true})
+	}
+	if name == "#announcements" {
+		t.operate(chat.SetRoomOption{Room: chat.Where{ID: id}, Option: chat.AutoJoin, On: true})
+	}
+}
+
+// history draws some exchanges for a room, some hours apart. The first two are threads.
+func (t *team) history(id chat.ConversationID, name string, authors []chat.UID) (list []chat.ImportMessage) {
+	own := ownTexts[name]
+	drawn := lines(cmp.Or(own, exchanges))
+	if own == "" {
+		t.random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
+		drawn = drawn[:7]
+	}
+	for i, exchange := range drawn {
+		date := time.Now().Add(-time.Duration((len(drawn)-i)*300-t.random.IntN(240)) * time.Minute)
+		texts, two, root := strings.Split(exchange, " | "), t.random.Perm(len(authors))[:2], uint64(len(list)+1)
+		for j, text := range texts {
+			m := chat.ImportMessage{Conversation: id, Seq: uint64(len(list) + 1), Author: authors[two[j%2]], Body: text,
+				Date: date.Add(time.Duration(3*j) * time.Minute).UnixMilli()}
+			switch {
+			case name == "#alerts":
+				m.Author = t.alerts
+			case name == "#announcements":
+				m.Author = authors[0]
+			case i < 2 && j == 0:
+				m.OpensThread = true
+			case i < 2:
+				m.Root, m.Placement, m.EndsThread = root, chat.InThread, j == len(texts)-1
+			case j == len(texts)-1 && i%2 == 0:
+				m.Reactions = []chat.ImportedReaction{{Emoji: "👍", By: authors[:1+t.random.IntN(4)]}}
+			}
+			list = append(list, m)
+		}
+	}
+	return list
+}

@@ -1,0 +1,142 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// Choice is a small value that an account's devices share, such as a star on a conversation. Servers give it no meaning, and no erasure
+// looks into it. So it may name a message by its number, but must not hold its text.
+type Choice struct{ Key, Value string }
+
+// The bounds of an account's choices.
+const (
+	MaxChoices     = 1000
+	maxChoiceKey   = 48 // bytes
+	maxChoiceValue = 32
+)
+
+// The refusals of a SetChoice.
+const (
+	// BadChoice means that the key or the value of a choice is not valid.
+	// Rejected: use printable ASCII, with 1 to 48 bytes for the key and at most 32 for the value.
+	BadChoice Code = "E_BAD_CHOICE"
+	// TooManyChoices means that the account has 1,000 choices, such as stars, closed conversations and saved messages.
+	// Rejected: remove some of them in the page.
+	TooManyChoices Code = "E_TOO_MANY_CHOICES"
+)
+
+func (c Choice) wellFormed() bool {
+	return c.Key != "" && len(c.Key) <= maxChoiceKey && len(c.Value) <= maxChoiceValue && printableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
+}
+
+// storedChoice is a Choice with the entry that added its key. It is never changed.
+type storedChoice struct {
+	entry uint64
+	Choice
+}
+
+func compareChoice(c *storedChoice, entry uint64) int { return cmp.Compare(c.entry, entry) }
+
+// SetChoice changes one choice of the caller, or with an empty Value removes it. The others stay, so devices do not overwrite each other.
+type SetChoice struct{ Key, Value string }
+
+func (SetChoice) info() Info {
+	return Info{Kind: 175, Name: "setchoice", Level: Upkeep, From: FromAccounts, Rate: Marking}
+}
+
+func (c SetChoice) appendTo(b []byte) []byte { return appendText(appendText(b, c.Key), c.Value) }
+
+func (SetChoice) decode(r *reader) Command { return SetChoice{Key: r.text(), Value: r.text()} }
+
+func (c SetChoice) apply(s *State, x execution) {
+	a := x.caller()
+	switch old := a.choice(c.Key); {
+	case !Choice(c).wellFormed():
+		x.out.Result.Code = BadChoice
+	case old.Value == c.Value:
+	case old.entry == 0 && len(a.extras().choices) >= MaxChoices:
+		x.out.Result.Code = TooManyChoices
+	default:
+		entry := cmp.Or(old.entry, x.at.Index)
+		a.putChoice(entry, Choice(c))
+		s.touchRow(choiceTable, rowKey{uint64(a.uid), entry})
+		x.out.notifyChanged(a)
+	}
+}
+
+// choice is zero if the account has none with this key.
+func (a *account) choice(key string) storedChoice {
+	for _, c := range a.extras().choices {
+		if c.Key == key {
+			return *c
+		}
+	}
+	return storedChoice{}
+}
+
+func (a *account) putChoice(entry uint64, c Choice) {
+	e := a.editExtras()
+	if lookup(e.choices, entry, compareChoice) != nil {
+		e.choices = without(e.choices, entry, compareChoice)
+	}
+	if c.Value != "" {
+		e.choices = insert(e.choices, &storedChoice{entry, Choice{strings.Clone(c.Key), strings.Clone(c.Value)}}, entry, compareChoice)
+	}
+}
+
+// Choices lists those of an account, the oldest key first.
+func (s *State) Choices(uid UID) (list []Choice) {
+	for _, c := range s.byUID(uid).extras().choices {
+		list = append(list, c.Choice)
+	}
+	return list
+}
+
+var choiceTable = &row.Table{
+	Name: "choice", Key: 2, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "entry"), row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "value", Kind: row.Text}),
+}
+
+var choiceState = &table{
+	Table: choiceTable, check: checkedElsewhere, // when they are set or loaded
+	loadRow: (*State).loadChoice, salvage: salvagedAt(Upkeep, (*State).loadChoice),
+	forget: func(s *State, d deletion) {
+		for _, c := range slices.Backward(d.account.extras().choices) {
+			s.touchRow(choiceTable, rowKey{uint64(d.account.uid), c.entry})
+			d.account.putChoice(c.entry, Choice{})
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if c := lookup(s.byUID(UID(key[0])).extras().choices, key[1], compareChoice); c != nil {
+			return c.row(UID(key[0])), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.accounts {
+			for _, c := range a.extras().choices {
+				each(c.row(a.uid))
+			}
+		}
+	},
+}
+
+func (c *storedChoice) row(uid UID) row.Row {
+	r := numberRow(choiceTable, uint64(uid), c.entry)
+	r.Values[2].Str, r.Values[3].Str = c.Key, c.Value
+	return r
+}
+
+func (s *State) loadChoice(v []row.Value) error {
+	a, c := s.byUID(UID(v[0].Int)), Choice{v[2].Str, v[3].Str}
+	if a == nil || a.ended != 0 || v[1].Int <= 0 || !c.wellFormed() || c.Value == "" || a.choice(c.Key).entry != 0 {
+		return fmt.Errorf("account %d cannot have the choice of entry %d", v[0].Int, v[1].Int)
+	}
+	a.putChoice(uint64(v[1].Int), c)
+	return nil
+}

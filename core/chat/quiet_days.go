@@ -1,0 +1,44 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+const allDays = 1<<7 - 1
+
+// isQuietDay takes the local time in minutes since 1970, which began on a Thursday.
+func (n NotifySettings) isQuietDay(minute int64) bool {
+	const week, thursday = 7 * dayMin, 4 * dayMin
+	weekday := (minute%week + week + thursday) % week / dayMin
+	return n.QuietDays>>weekday&1 != 0
+}
+
+// quietDaysTable has a row for each account whose NotifySettings.QuietDays is not 0.
+var quietDaysTable = &row.Table{Name: "quiet_days", Key: 1, Hot: true, Later: true, Columns: numberColumns("account", "days")}
+
+var quietDaysState = &table{
+	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere, // when they are set or loaded
+	loadRow: (*State).loadQuietDays, salvage: salvagedAt(Upkeep, (*State).loadQuietDays),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		days := s.NotifySettings(UID(key[0])).QuietDays
+		return numberRow(quietDaysTable, key[0], uint64(days)), days != 0
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.accounts {
+			if days := a.notifying().settings.QuietDays; days != 0 {
+				each(numberRow(quietDaysTable, uint64(a.uid), uint64(days)))
+			}
+		}
+	},
+}
+
+func (s *State) loadQuietDays(v []row.Value) error {
+	a, days := s.byUID(UID(v[0].Int)), v[1].Int
+	if a == nil || a.ended != 0 || days < 1 || days > allDays {
+		return fmt.Errorf("account %d cannot have the quiet days %d", v[0].Int, days)
+	}
+	a.editNotifying().settings.QuietDays = uint8(days)
+	return nil
+}

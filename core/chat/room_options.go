@@ -1,0 +1,144 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// SetRoomOption turns an option of a room on or off. If that is so already, nothing happens.
+type SetRoomOption struct {
+	Room   Where
+	Option RoomOption
+	On     bool
+}
+
+// RoomOption is a rule that a room may have.
+type RoomOption uint8
+
+// The options.
+const (
+	// OwnersOnly lets only those who manage the room begin messages, and its webhooks. Other members reply in threads. Those who manage
+	// the room set it, and that leaves a notice.
+	OwnersOnly RoomOption = iota + 1
+	// AutoJoin has new accounts join a public room, as they join #general. Only administrators and operators set it, or anybody could
+	// reach all newcomers. It leaves no notice.
+	AutoJoin
+)
+
+// OwnersOnlyLabel is the Result.Label of a Send that OwnersOnly refuses. The code is NotAllowed, for which older clients have words.
+const OwnersOnlyLabel = "owners-only"
+
+const (
+	noticeOwnersOnly = "let only owners begin messages"
+	noticeAllWrite   = "let all members begin messages"
+)
+
+func (o RoomOption) known() bool { return o == OwnersOnly || o == AutoJoin }
+
+func (c SetRoomOption) info() Info {
+	info := Info{Kind: 176, Name: "setroomoption", Level: Upkeep, From: FromAccounts | FromOperators, Rate: Writing, In: c.Room, Quiet: true}
+	if c.Option == OwnersOnly { // its notice counts against the daily limit
+		info.Bytes, info.Quiet = len(noticeOwnersOnly), false
+	}
+	return info
+}
+
+func (c SetRoomOption) appendTo(b []byte) []byte {
+	return appendFlag(append(appendWhere(b, c.Room), byte(c.Option)), c.On)
+}
+
+func (SetRoomOption) decode(r *reader) Command {
+	return SetRoomOption{Room: r.where(), Option: RoomOption(r.byte()), On: r.flag()}
+}
+
+func (c SetRoomOption) apply(s *State, x execution) {
+	r, caller := s.room(c.Room), s.byUID(x.by())
+	if x.out.Result.Code = c.refuse(r, caller); x.out.Result.Code != OK {
+		return
+	}
+	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}
+	if r.options[c.Option] == c.On || c.Option == AutoJoin && r.key == General {
+		return
+	}
+	s.putRoomOption(r, c.Option, c.On)
+	if c.Option == OwnersOnly {
+		s.post(x.at, r, caller, Message{Notice: true, Body: [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]}, x.out)
+	}
+	if c.Option == AutoJoin || !r.ownedBy(caller) {
+		x.out.Name = r.name
+	}
+}
+
+// refuse takes nil for an operator.
+func (c SetRoomOption) refuse(r *room, caller *account) Code {
+	switch {
+	case c.Option == OwnersOnly && caller != nil:
+		return refuseConfiguring(r, caller, RenameRoom) // it needs the same rights
+	case r == nil || r.archived || caller != nil && !r.readableBy(caller):
+		return NoSuchRoom
+	case c.Option != AutoJoin, caller != nil && !caller.admin, r.private, r.key == General && !c.On:
+		return NotAllowed
+	}
+	return OK
+}
+
+// audit tells of a change that only an administrator or an operator could make.
+func (c SetRoomOption) audit(out *Outcome) string {
+	switch {
+	case out.Name == "":
+		return ""
+	case c.Option == OwnersOnly:
+		return fmt.Sprintf("changed %s: %s", out.Name, out.Message.Body)
+	case c.On:
+		return fmt.Sprintf("changed %s: newcomers join it", out.Name)
+	}
+	return fmt.Sprintf("changed %s: newcomers no longer join it", out.Name)
+}
+
+func (s *State) putRoomOption(r *room, o RoomOption, on bool) {
+	r.options[o] = on
+	s.touchRow(roomOptionTable, rowKey{uint64(r.thread.id), uint64(o)})
+}
+
+// repliesOnly says that OwnersOnly keeps an account from beginning messages.
+func (r *room) repliesOnly(a *account) bool { return r.options[OwnersOnly] && !r.managedBy(a) }
+
+// joinAsNewcomer puts a new account into #general, and then into the rooms with AutoJoin, by name.
+func (s *State) joinAsNewcomer(a *account) {
+	s.joinGeneral(a)
+	for _, r := range s.rooms.live {
+		if r.options[AutoJoin] {
+			s.joinIfOpen(r, a)
+		}
+	}
+}
+
+// roomOptionTable has a row for each option that is on.
+var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "kind")}
+
+var roomOptionState = &table{
+	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	loadRow: (*State).loadRoomOption, salvage: salvagedAt(Upkeep, (*State).loadRoomOption),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return numberRow(roomOptionTable, key[:]...), s.roomByID(ConversationID(key[0])).options[key[1]]
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, r := range s.rooms.all {
+			for o, on := range r.options {
+				if on {
+					each(numberRow(roomOptionTable, uint64(r.thread.id), uint64(o)))
+				}
+			}
+		}
+	},
+}
+
+func (s *State) loadRoomOption(v []row.Value) error {
+	r, o := s.roomByID(ConversationID(v[0].Int)), RoomOption(v[1].Int)
+	if r == nil || r.importing || r.isGroup() || int64(o) != v[1].Int || !o.known() || o == AutoJoin && r.private {
+		return fmt.Errorf("room %d cannot have the option %d", v[0].Int, v[1].Int)
+	}
+	r.options[o] = true
+	return nil
+}

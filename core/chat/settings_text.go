@@ -1,0 +1,100 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"parley/core/row"
+)
+
+// textSetting is a setting whose value is a line of text. Everybody who reaches a server can read it, so administrators choose its
+// words, and nothing is derived from the accounts.
+type textSetting struct {
+	name, meaning string
+	maxBytes      int
+	level         uint8
+	table         *row.Table // has one row, unless the value is empty
+	value         func(*State) *string
+}
+
+var (
+	contactSetting = &textSetting{
+		name: "contact", meaning: "whom to ask after forgetting a password; strangers see it too",
+		maxBytes: 200, level: Teams, value: func(s *State) *string { return &s.contact },
+		table: &row.Table{Name: "contact", Key: 1, Hot: true, Later: true, Columns: textColumns},
+	}
+	teamNameSetting = &textSetting{
+		name: "team-name", meaning: "what the page calls the team; strangers see it too",
+		maxBytes: 100, level: Upkeep, value: func(s *State) *string { return &s.teamName },
+		table: &row.Table{Name: "team_name", Key: 1, Hot: true, Later: true, Columns: textColumns},
+	}
+
+	contactState, teamNameState = contactSetting.state(), teamNameSetting.state()
+)
+
+// Contact is the value of the setting contact. It may be empty.
+func (s *State) Contact() string { return s.contact }
+
+// TeamName is the value of the setting team-name. It may be empty.
+func (s *State) TeamName() string { return s.teamName }
+
+// textSettingNamed gives nil if there is none.
+func textSettingNamed(name string) *textSetting {
+	for _, t := range [...]*textSetting{contactSetting, teamNameSetting} {
+		if t.name == name {
+			return t
+		}
+	}
+	return nil
+}
+
+func (t *textSetting) check(text string) error {
+	// It is shown at terminals, also by parleyd set: so no control characters, nor those that end a line or turn its direction.
+	controls := func(r rune) bool {
+		return r < ' ' || 0x7f <= r && r < 0xa0 || 0x2028 <= r && r <= 0x202e || 0x2066 <= r && r <= 0x2069
+	}
+	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
+		return fmt.Errorf("%s cannot be %.40q, want one line of at most %d bytes", t.name, text, t.maxBytes)
+	}
+	return nil
+}
+
+func (t *textSetting) set(s *State, at Stamp, text string) Code {
+	if at.Level < t.level || t.check(text) != nil {
+		return BadSetting
+	}
+	*t.value(s) = strings.Clone(text)
+	s.touchRow(t.table, rowKey{})
+	return OK
+}
+
+func (t *textSetting) describe(s *State) Setting {
+	return Setting{t.name, *t.value(s), fmt.Sprintf("up to %d bytes", t.maxBytes), t.meaning}
+}
+
+var textColumns = append(numberColumns("id"), row.Column{Name: "text", Kind: row.Text})
+
+func (t *textSetting) state() *table {
+	return &table{
+		Table: t.table, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+		rowAt: t.row, loadRow: t.load, salvage: salvagedAt(t.level, t.load),
+		rows: func(s *State, each func(row.Row)) {
+			if r, ok := t.row(s, rowKey{}); ok {
+				each(r)
+			}
+		},
+	}
+}
+
+func (t *textSetting) row(s *State, _ rowKey) (row.Row, bool) {
+	return row.Row{Table: t.table, Values: []row.Value{row.I(0), row.S(*t.value(s))}}, *t.value(s) != ""
+}
+
+func (t *textSetting) load(s *State, v []row.Value) error {
+	err := t.check(v[1].Str)
+	if err == nil {
+		*t.value(s) = strings.Clone(v[1].Str)
+	}
+	return err
+}

@@ -1,0 +1,38 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// An administrator finds a room with the filter, and sets its options. A newcomer is in it, sees the team's new name at once, and
+// makes the weekend quiet.
+func TestRoomOptionsTeamNameAndQuietDays(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.person(chat.Login{Name: "ada"}).do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#büro-news"}, Topic: "Opening hours"})
+	ada.until("document.getElementById('add-room').click(), true")
+	ada.sees("#dialog [role=status]", "2 rooms")
+	ada.write("[name=filter]", "HOURS #buro")
+	ada.sees("#dialog [role=status]", "1 room")
+	ada.keys("\r")
+	ada.sees(".titles", "büro-news")
+	ada.clicks("Details", "Limit to owners")
+	ada.sees(".setting", "Only owners begin")
+	ada.click("Add newcomers")
+	ada.sees(".setting", "Every new member")
+
+	bob := open(t, c.url).signUp("bob")
+	bob.sees("#sidebar a", "büro-news")
+	c.give(chat.Set{Name: "team-name", Value: "<b>Acme</b> & Co"})
+	bob.sees("#cluster-name", "<b>Acme</b> & Co")
+	bob.clicks("Settings", "Notifications")
+	bob.until("all('#notify-day-6, #notify-day-0').map((box) => box.click()).length") // both before the first answer
+	other := open(t, c.url)
+	other.sees(".card", "<b>Acme</b> & Co")
+	bob.until("(await import(performance.getEntriesByType('resource').find((e) => e.name.includes('notifications/account.js')).name)).settings().quietDays === 65")
+}

@@ -1,0 +1,32 @@
+package chatmodel
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+)
+
+// An account's choices, by core/chat/rules/conversations.md. No world has the thousand at which they are refused.
+
+func (a *Account) choicesAt(pos uint64) []chat.Choice {
+	if list := a.choices.at(pos); list != nil {
+		return *list
+	}
+	return nil
+}
+
+func (m *Model) setChoice(by *Account, c chat.SetChoice) chat.Result {
+	if c.Key == "" || len(c.Key) > 48 || len(c.Value) > 32 || strings.ContainsFunc(c.Key+c.Value, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return refusal(chat.BadChoice)
+	}
+	list := slices.Clone(by.choicesAt(Now))
+	if i := slices.IndexFunc(list, func(old chat.Choice) bool { return old.Key == c.Key }); i >= 0 {
+		list[i].Value = c.Value
+	} else {
+		list = append(list, chat.Choice(c))
+	}
+	by.choices.set(m.at.Index, new(slices.DeleteFunc(list, func(c chat.Choice) bool { return c.Value == "" })))
+	m.push.used = true // feeds hear of it as they do of settings for notifications
+	return chat.Result{}
+}

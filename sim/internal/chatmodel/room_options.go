@@ -1,0 +1,50 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+)
+
+// A room's options, by core/chat/rules/conversations.md.
+
+const ownersOnlyNotice = "let only owners begin messages"
+
+// setRoomOption takes nil for an operator.
+func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
+	v := m.room(c.Room, Now)
+	switch {
+	case c.Option == chat.OwnersOnly && by != nil:
+		if code := refuseConfiguring(v, by, chat.RenameRoom); code != chat.OK {
+			return refusal(code)
+		}
+		if v.ownersOnly.now() != c.On {
+			v.ownersOnly.set(m.at.Index, c.On)
+			m.want.action = when(!v.ownedBy(by, Now), "changed "+v.Name)
+			return m.notice(v, by, cmp.Or(when(c.On, ownersOnlyNotice), "let all members begin messages"))
+		}
+	case v == nil || !v.Active(Now) || by != nil && !v.readableBy(by, Now):
+		return refusal(chat.NoSuchRoom)
+	case c.Option != chat.AutoJoin || by != nil && !by.Admin() || v.Private || v.IsGeneral() && !c.On:
+		return refusal(chat.NotAllowed)
+	case !v.IsGeneral() && v.autoJoin.now() != c.On:
+		v.autoJoin.set(m.at.Index, c.On)
+		m.want.action = "changed " + v.Name
+	}
+	return chat.Result{Conversation: v.ID, Seq: v.Last()}
+}
+
+func (v *Conversation) repliesOnly(a *Account, pos uint64) bool {
+	return v.ownersOnly.at(pos) && !v.ManagedBy(a, pos)
+}
+
+func (m *Model) joinAsNewcomer(a *Account) {
+	m.joinGeneral(a)
+	rooms := filter(m.rooms, func(v *Conversation) bool { return v.autoJoin.now() && v.Active(Now) })
+	slices.SortFunc(rooms, func(x, y *Conversation) int { return strings.Compare(x.key.now(), y.key.now()) })
+	for _, v := range rooms {
+		m.joinIfOpen(v, a)
+	}
+}

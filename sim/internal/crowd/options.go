@@ -1,0 +1,72 @@
+package crowd
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The options of rooms, the choices of accounts, and the settings edit and team-name.
+
+func (c *crowd) useOptions(name string) {
+	if c.model.Level() >= chat.Upkeep {
+		pick(c, c.restrictWriting, c.restrictWriting, c.greetNewcomer, c.choose, c.editLate)(name)
+	}
+}
+
+func (c *crowd) restrictWriting(name string) {
+	v := c.conversation(name, false)
+	c.do(name, chat.SetRoomOption{Room: c.where(name, v), Option: chat.RoomOption(c.upTo(4)), On: c.oneIn(3)})
+	owner, member := c.two()
+	if v = c.newRoom(owner, c.oneIn(3), member); v == nil {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	for _, on := range []bool{true, c.oneIn(3)} {
+		c.do(c.somebody(), chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: on})
+		c.do(owner, chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: on})
+		root := c.say(owner, v.Name, 1)
+		for _, place := range []chat.Placement{chat.InConversation, chat.InThread, chat.InBoth} {
+			c.do(member, chat.Send{To: v.Name, Body: c.text(), ReplyTo: root, Placement: place})
+		}
+		c.look(member, in)
+	}
+}
+
+func (c *crowd) greetNewcomer(name string) {
+	v := c.newRoom(name, c.oneIn(5))
+	if v == nil {
+		return
+	}
+	set := chat.SetRoomOption{Room: chat.Where{ID: v.ID}, Option: chat.AutoJoin, On: true}
+	c.do(name, set)
+	c.do(c.administrator(), set)
+	if c.oneIn(4) {
+		c.do(name, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: set.Room})
+	}
+	c.commit()
+	newcomer := fmt.Sprint("new", c.next())
+	c.signup(newcomer, c.someInvite())
+	c.commit()
+	c.ask(newcomer, replica.ListConversations{})
+	set.On = c.oneIn(4)
+	c.operate(set)
+	c.do(newcomer, chat.SetChoice{Key: "star", Value: "1"}, chat.DeleteAccount{})
+}
+
+func (c *crowd) choose(name string) {
+	c.attach(name)
+	for range 4 {
+		c.do(name, chat.SetChoice{Key: pick(c, "a", "a", "b", "c d", "", "ä", strings.Repeat("k", 48+c.upTo(2))),
+			Value: pick(c, "", "1", "2", strings.Repeat("v", 32+c.upTo(2)))})
+		c.ask(pick(c, name, c.somebody()), replica.ListChoices{})
+		c.commit()
+	}
+}
+
+func (c *crowd) editLate(name string) {
+	c.set("edit", pick(c, "always", "day"), "team-name", pick(c, "", name))
+	c.editWindow()
+}
