@@ -110,7 +110,7 @@ func wording(c replica.Content) (title, body string) {
 	} else if chat.IsGroup(c.Room) {
 		title += " in " + name(strings.ReplaceAll(c.Room, ",", ", "))
 	}
-	body = readable(c.Text)
+	body = readable(withoutMarks(c.Text))
 	switch {
 	case body == "" && c.Messages > 1:
 		body = count(c.Messages, "new message")

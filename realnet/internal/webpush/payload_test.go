@@ -32,6 +32,7 @@ func TestWording(t *testing.T) {
 		{func(c *content) { c.Room = "ada,bob,cy" }, "Ada in ada, bob, cy|@bob look|#/c/7/42|c7"},
 		{func(c *content) { c.Root = 40 }, "Ada replied in #ops|@bob look|#/c/7/t/40/42|c7"},
 		{func(c *content) { c.Messages = 3 }, "Ada in #ops (3 new)|@bob look|#/c/7/42|c7"},
+		{func(c *content) { c.Text = "*out* ~now~ :tada:\n1. [a](https://a.example)" }, "Ada in #ops|out ~now~ 🎉\n1. a|#/c/7/42|c7"},
 		{func(c *content) { c.Text = "" }, "Ada in #ops|New message|#/c/7/42|c7"},
 		{func(c *content) { c.Text, c.Messages = "", 3 }, "Ada in #ops|3 new messages|#/c/7/42|c7"},
 		{func(c *content) { c.Author, c.Room = "", "" }, "Somebody|@bob look|#/c/7/42|c7"},
@@ -78,7 +79,7 @@ func FuzzPayload(f *testing.F) {
 		n := mentionAt("")
 		n.Content.Author, n.Content.Room, n.Content.Text, n.Short = long(author), "#"+long(room), long(text), short
 		d, size := read(t, n)
-		whole, body := readable(n.Content.Text), d.Notification.Body
+		whole, body := readable(withoutMarks(n.Content.Text)), d.Notification.Body
 		if short && size > 1200 {
 			t.Errorf("the short payload has %d bytes", size)
 		}

@@ -5,8 +5,8 @@ package render
 import (
 	"strings"
 
-	"parley/cmd/parley/internal/markup"
 	"parley/cmd/parley/internal/safe"
+	"parley/internal/markup"
 	"parley/realnet/emoji"
 )
 
@@ -109,24 +109,14 @@ func paint(attributes, text string) string {
 	return "\x1b[" + strings.TrimSuffix(attributes, ";") + "m" + safe.Text(text) + "\x1b[0m"
 }
 
-// excerpt is a message's text without its formatting, for a quote. Struck words keep their tildes, or they would read as meant.
+// excerpt is a message's text without its formatting, for a quote.
 func (p Painter) excerpt(body string) string {
 	if !p.formats {
 		return body
 	}
 	var b strings.Builder
 	for _, l := range markup.Parse(body) {
-		struck := false
-		for _, span := range append(l.Spans, markup.Span{}) { // the last one ends a strike
-			if struck != (span.Style&markup.Struck != 0) {
-				struck = !struck
-				b.WriteByte('~')
-			}
-			if span.Kind == markup.Emoji {
-				span.Text = emoji.Typed(span.Text)
-			}
-			b.WriteString(span.Text)
-		}
+		b.WriteString(l.Plain(emoji.Typed))
 		b.WriteByte(' ')
 	}
 	return b.String()
