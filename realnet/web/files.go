@@ -30,6 +30,11 @@ import (
 //go:embed page
 var embedded embed.FS
 
+// emojiKeywords are for page/parts/picker, which fetches them when it is first used. tools/emoji-keywords writes the file.
+//
+//go:embed emoji_keywords.txt
+var emojiKeywords string
+
 // file is one file of the page, ready to be sent.
 type file struct {
 	kind, etag     string
@@ -39,7 +44,7 @@ type file struct {
 // kinds does not depend on the system's table, as package mime does.
 var kinds = map[string]string{
 	".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml", ".json": "application/json",
-	".png": "image/png",
+	".png": "image/png", ".txt": "text/plain",
 }
 
 // relations say how index.html links to a file.
@@ -137,6 +142,7 @@ var files = sync.OnceValue(func() map[string]*file {
 	maps.Copy(texts, thePage().texts)
 	maps.Copy(texts, iconFiles())
 	texts[emojiPath] = emoji.JSON()
+	texts["/emoji-keywords.txt"] = emojiKeywords
 	for at, text := range texts {
 		f := newFile(kinds[path.Ext(at)], []byte(text))
 		if byPath[at] = f; f.isText() {

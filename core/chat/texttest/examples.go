@@ -114,6 +114,7 @@ func Hard(size int) map[string]string {
 		"stars": "*", "openers": "*a ", "closers": "a* ", "styles": "*_~a~_* ", "brackets": "[", "labels": "[a](", "urls": "[a](http://x",
 		"parentheses": "[a](http://x()", "backticks": "`", "spans": "`a``b", "fences": "```a", "colons": ":a:", "emoji": ":a: ", "names": "@a.", "rooms": "#1",
 		"addresses": "https://a/(", "hosts": "www.a_", "lines": "\n", "indents": "\n  ", "items": "\n- a",
+		"bars": "|", "tables": "a|b\n-|-\n", "headings": "\n# a", "mail": "a'a.a_", "domains": "a@a.a-",
 		"mix": "*[`_:~(@#>\n-http://",
 	} {
 		texts[name] = strings.Repeat(unit, size/len(unit)) + ":x @a"

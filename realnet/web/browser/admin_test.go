@@ -82,6 +82,7 @@ func (p *tab) lists(titles ...any) {
 func TestAdministration(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "firefox")
+	tier.Again(t, "webkit")
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
 	c.person(chat.Signup{Name: "carla"})

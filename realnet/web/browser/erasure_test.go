@@ -96,8 +96,8 @@ func TestReportAndRemove(t *testing.T) {
 	bob.hasReceiptOf("kept")
 	bob.until("Date.now = ((real) => () => real() + 2 * 86400000)(Date.now)") // for the page, the message is two days old
 	c.give(chat.Set{Name: "take-back", Value: "always"})
-	bob.until("all('.body')[0].parentNode.focus(), texts('.actions button').includes('Take back') && !texts('.actions button').includes('Edit')")
-	bob.click("Take back")
+	bob.until("all('.body')[0].parentNode.focus(), texts('.actions button').includes('Copy link') && !texts('.actions button').includes('Edit')")
+	bob.act(value[string](bob, "texts('.body')[0]"), "Take back")
 	bob.click("Take back")
 	bob.hasNoCopyOf("kept")
 }
@@ -152,7 +152,7 @@ func TestEraseAccountsAndDeleteRoom(t *testing.T) {
 	answer := dmitri.do(chat.Send{To: "#general", ReplyTo: quoted.Seq, Body: "an answer"})
 	carla.do(chat.React{In: chat.Where{Name: "#general"}, Seq: answer.Seq, Emoji: "🎉"})
 	bob.openConversation("#ops")
-	bob.act("marked in ops", "Reply")
+	bob.act("marked in ops", "Quote")
 	bob.write("textarea", "my draft")
 	bob.openConversation("#general")
 	bob.sees(".reactions", "carla")

@@ -258,7 +258,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 
 	zoe.selects("Open again")
 	zoe.until("(await import('/lib/state.js')).state.open.read === Number(document.activeElement.dataset.seq)") // or Bob's notice is unread too
-	zoe.presses("Mark unread")
+	zoe.presses("More actions", "Mark unread")
 	zoe.sees("[aria-current] .badge", "1")
 	zoe.reach("#talk textarea", "")
 	zoe.keys(kb.Escape)

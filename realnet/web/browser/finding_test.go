@@ -94,7 +94,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.seesNo("[aria-current] .badge")
 	ada.act("the plan", "Mark unread")
 	ada.sees("[aria-current] .badge", "1")
-	ada.act("the plan", "Reply")
+	ada.act("the plan", "Quote")
 	ada.keys("@")
 	ada.offers("*bob,ada") // a server of 0.2 knows no @here
 	ada.keys(kb.Escape)

@@ -195,10 +195,13 @@ func (w firefoxWindow) navigate(url string) error {
 // webDriverKeys are the codes of the keys that type no character.
 var webDriverKeys = map[rune]rune{'\r': '\uE006', '\t': '\uE004', '\b': '\uE003', '\x1b': '\uE00C'}
 
-func (w firefoxWindow) press(key rune) error {
+func keyActions(key rune) []object {
 	code := string(cmp.Or(webDriverKeys[key], key))
-	keyboard := object{"type": "key", "id": "keyboard", "actions": []object{{"type": "keyDown", "value": code}, {"type": "keyUp", "value": code}}}
-	return w.call("input.performActions", object{"context": w.id, "actions": []object{keyboard}}, nil)
+	return []object{{"type": "key", "id": "keyboard", "actions": []object{{"type": "keyDown", "value": code}, {"type": "keyUp", "value": code}}}}
+}
+
+func (w firefoxWindow) press(key rune) error {
+	return w.call("input.performActions", object{"context": w.id, "actions": keyActions(key)}, nil)
 }
 
 func (w firefoxWindow) resize(width, height int64) error {

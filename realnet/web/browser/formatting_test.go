@@ -26,7 +26,7 @@ const asSeen = `await (async () => {
 			add(ordered('a'), href === new URL(title).href && node.lastChild.textContent === '(' + (host || title) + ')' ? title : 'another place');
 			return add(ordered(''), ')');
 		}
-		const letter = node.matches('.named') ? 'n' : {bdi: '', b: 'b', i: 'i', s: 's', code: 'c', a: 'a', span: '', p: '', li: '', blockquote: ''}[node.localName] ?? 'unknown';
+		const letter = node.matches('[data-name]') ? 'n' : {bdi: '', b: 'b', i: 'i', s: 's', code: 'c', a: 'a', span: '', p: '', li: '', blockquote: ''}[node.localName] ?? 'unknown';
 		node.childNodes.forEach((child) => inline(child, letters + letter));
 	};
 	const seen = (node) => (runs.length = 0, inline(node, ''), runs.map(([letters, text]) => (letters ? '⟦' + letters + ' ' + text + '⟧' : text)).join(''));

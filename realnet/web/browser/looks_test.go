@@ -29,7 +29,7 @@ const flaws = `all('body *').flatMap((e) => {
 	return [
 		[...e.childNodes].some((n) => n.data?.trim()) && Math.max(ratio, 1 / ratio) < 4.5 && 'contrast',
 		e.matches('a, button, input, textarea') && !/\w/.test(e.ariaLabel ?? (e.labels?.[0] ?? e).textContent) && 'no name',
-		!e.closest('.quote *, .unseen') && e.getBoundingClientRect().right > innerWidth && 'too wide',
+		!e.closest('.quote *, .table *, .unseen') && e.getBoundingClientRect().right > innerWidth && 'too wide',
 	].filter(Boolean).map((flaw) => flaw + ': ' + e.outerHTML.slice(0, 100));
 })`
 
@@ -94,7 +94,7 @@ func TestLooks(t *testing.T) {
 	ada.until("document.getElementById('open-menu').click(), true")
 	ada.look("list")
 	ada.until("document.getElementById('close-menu').click(), true")
-	ada.act("Good morning! The release candidate is on staging.", "Reply")
+	ada.act("Good morning! The release candidate is on staging.", "Quote")
 	ada.until("all('article').at(-1).focus(), true")
 	ada.look("reply")
 	ada.click("Cancel")

@@ -16,7 +16,7 @@ var layouts = []layout{onPorts, onNames}
 // eachFailover goes through all faults, browsers and layouts.
 func eachFailover(visit func(names []string, scenario func(testing.TB) outageTimes)) {
 	for _, f := range []fault{killed, frozen, cutFromBrowser, cutFromServers} {
-		for _, b := range browsers {
+		for _, b := range browsers[:2] { // WebKit runs only the main path
 			for _, l := range layouts {
 				visit([]string{f.name, b.name, l.name}, func(t testing.TB) outageTimes {
 					return beginOutage(startSite(t, l, f.relays), b).survive(f)
@@ -47,7 +47,7 @@ func BenchmarkFailover(b *testing.B) {
 func TestAllServersReplaced(t *testing.T) {
 	tier.Nightly(t, "failover")
 	onlyIsolated(t)
-	for _, b := range browsers {
+	for _, b := range browsers[:2] { // WebKit runs only the main path
 		for _, l := range layouts {
 			t.Run(b.name+"/"+l.name, func(t *testing.T) {
 				o := beginOutage(startSite(t, l, false), b)

@@ -23,6 +23,7 @@ import (
 func TestTalkWhileTheLeaderIsKilled(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "firefox")
+	tier.Again(t, "webkit")
 	c := startCluster(t, 3)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	ada.say("before")
@@ -119,6 +120,7 @@ const markup = `<img src=x onerror="alert(1)"><script>alert(2)</script>&amp;`
 func TestMarkupStaysText(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "firefox")
+	tier.Again(t, "webkit")
 	c := startCluster(t, 1)
 	ada := open(t, c.url)
 	asText := func(css string) {
@@ -139,7 +141,7 @@ func TestMarkupStaysText(t *testing.T) {
 	asText(".notice")
 	ada.say(markup)
 	asText(".body")
-	ada.act(markup, "Reply")
+	ada.act(markup, "Quote")
 	asText(".context")
 	ada.say("> " + markup + "\n`" + markup + "`\n```go\n" + markup + "\n```\n**so** [a](javascript:alert(3)) (https://a.example/?b=c). " + strings.Repeat("{", 500))
 	for _, css := range []string{"a.quote", "blockquote", "code", "pre"} {
@@ -232,7 +234,7 @@ func TestRoomsAndEdits(t *testing.T) {
 	bob.shows("helo")
 	ada.act("helo", "Edit")
 	ada.say("hello")
-	bob.act("hello", "Reply")
+	bob.act("hello", "Quote")
 	bob.say("hi")
 	ada.sees("a.quote", "hello")
 	ada.act("hello", "Take back")

@@ -87,7 +87,7 @@ func TestNewMessagesAreNotMissed(t *testing.T) {
 		change func()
 	}{
 		{"a draft", func() { ada.write("textarea", "one\ntwo\nthree\nfour"); value[bool](ada, twoFrames); ada.keys("!") }},
-		{"a reply", func() { ada.act("a draft", "Reply") }},
+		{"a reply", func() { ada.act("a draft", "Quote") }},
 		{"a keyboard", func() { ada.do(chromedp.EmulateViewport(360, 420)) }},
 		{"a banner", func() { value[string](ada, "document.getElementById('banner').textContent = 'A banner'") }},
 		{"a turned phone", func() { ada.do(chromedp.EmulateViewport(640, 360)) }},
@@ -213,11 +213,11 @@ func TestDraftsAreKept(t *testing.T) {
 	bob.createRoom("#ops", "ada")
 	question := bob.say("#general", "question")
 	ada.say("mine")
-	ada.act("question", "Reply")
+	ada.act("question", "Quote")
 	ada.draft("an answer")
 	ada.act("mine", "Edit")
 	ada.draft("mine, and more")
-	ada.act("question", "Reply")
+	ada.act("question", "Quote")
 	ada.sees("#toast", "Save or cancel")
 	ada.openConversation("#ops")
 	ada.composes("", "")
@@ -238,7 +238,7 @@ func TestDraftsAreKept(t *testing.T) {
 	ada.composes("an answer", "Replying to bob")
 	bob.do(chat.Unsend{In: chat.Where{ID: question.Conversation}, Seq: question.Seq})
 	ada.composes("an answer", "")
-	ada.act("mine, and more", "Reply")
+	ada.act("mine, and more", "Quote")
 
 	bob.say("ada", "private")
 	for _, p := range []pane{ada, second} {
@@ -278,7 +278,7 @@ func TestStoredTargetsAfterARestore(t *testing.T) {
 	thread.holds("kept")
 	thread.draft("under kept")
 	ada.say("mine")
-	ada.act("mine", "Reply")
+	ada.act("mine", "Quote")
 	ada.draft("a reply")
 	ada.act("mine", "Edit")
 	ada.draft("an edit")
@@ -364,7 +364,7 @@ func TestKeysWithTheFocusAnywhere(t *testing.T) {
 	}
 	blur := func() { ada.until("document.activeElement.blur(), document.activeElement === document.body") }
 	ada.say("mine")
-	ada.act("mine", "Reply")
+	ada.act("mine", "Quote")
 	ada.keys(kb.ArrowUp)
 	ada.composes("", "Replying to ada")
 	ada.draft("日本")
@@ -417,10 +417,10 @@ func TestTargetsAfterARollback(t *testing.T) {
 	ada.sees("#pending", "for a lost room")
 	ada.draft("a draft for it")
 	ada.openConversation("#general")
-	ada.act("lost", "Reply")
+	ada.act("lost", "Quote")
 	ada.say("pending")
 	ada.sees("#pending", "pending")
-	ada.act("lost", "Reply")
+	ada.act("lost", "Quote")
 	ada.draft("stored")
 
 	c.data = image

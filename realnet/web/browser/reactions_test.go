@@ -63,7 +63,7 @@ func TestReactionsAcrossKilledLeader(t *testing.T) {
 	c.kill(leader%3 + 1)
 	ada.click("👍 2")
 	ada.reactionsAre("👍 1 bob")
-	ada.until("all('article')[0].focus(), all('.quick').find((b) => b.textContent === '👀').click(), true")
+	ada.until("all('article')[0].focus(), all('.actions button').at(-1).click(), all('.quick').find((b) => b.textContent === '👀').click(), true")
 	ada.reactionsAre("👍 1 bob|*👀 1 You")
 	ada.until("(await (await import('/net/sender.js')).unsentTexts())") // the transactions before it are on the disk
 	ada.hasKept()
@@ -124,6 +124,8 @@ func TestReactionsByKeysAndByFinger(t *testing.T) {
 	ada.keys("\r")
 	ada.sees(".reactions", "👍🏻 1")
 	ada.is("document.activeElement.closest('article')")
+	ada.tabTo("More actions")
+	ada.keys("\r")
 	ada.tabTo("Pin")
 	ada.keys("\r")
 	ada.sees(".pinned", "Pinned by you")

@@ -172,7 +172,7 @@ func TestRestoreReusesMessageNumbers(t *testing.T) {
 	c.stop()
 	ada.isOnline(false)
 	ada.say("another")
-	ada.act("lost", "Reply")
+	ada.act("lost", "Quote")
 	ada.say("reply")
 	ada.act("lost", "Take back")
 	ada.click("Take back")

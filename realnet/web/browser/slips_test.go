@@ -81,7 +81,7 @@ func TestSlipsPressNothing(t *testing.T) {
 	ada.tap(text, now) // opens the sheet, with an action under the finger
 	ada.tap(text, now+0.2)
 	ada.is("all('.sheet').length === 1")
-	ada.tap(ada.middleOf("Reply"), now+1)
+	ada.tap(ada.middleOf("Quote"), now+1)
 	ada.sees(".context", "message 3")
 
 	ada.click("Details")

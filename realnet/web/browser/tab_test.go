@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	browserName = flag.String("browser", "chromium", "chromium or firefox; in Firefox a test is skipped where it needs the DevTools protocol")
+	browserName = flag.String("browser", "chromium", "chromium, firefox or webkit; in the last two a test is skipped where it needs the DevTools protocol")
 	patience    = flag.Duration("patience", 2*realnettest.Patience, "how long a page may take to show a fact")
 
 	scratch string
@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 // zoneAtNoon is a TZ in which it is noon now. No test then meets the line between two days, or a "yesterday" that has changed.
 func zoneAtNoon() string { return fmt.Sprintf("TZ=Etc/GMT%+d", time.Now().UTC().Hour()-12) }
 
-// browser is Chromium or Firefox. Each is started once, for all tests.
+// browser is Chromium, Firefox or WebKit. Each is started once, for all tests.
 type browser struct {
 	name     string
 	variable string   // of the environment, which may name the program
@@ -54,7 +54,7 @@ type browser struct {
 // profile opens a window. Its windows share cookies and storage. An exception in one fails the test.
 type profile func(testing.TB) *tab
 
-// window is what the two browsers do in different ways.
+// window is what the browsers do in different ways.
 type window interface {
 	evaluate(expression string) (string, error) // awaits the promise of a string
 	navigate(url string) error
@@ -67,13 +67,14 @@ var browsers = []*browser{
 	{name: "Chromium", variable: "PARLEY_CHROMIUM", start: startChromium,
 		programs: []string{"chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"}},
 	{name: "Firefox", variable: "PARLEY_FIREFOX", start: startFirefox, programs: []string{"firefox-esr", "firefox"}},
+	{name: "WebKit", variable: "PARLEY_WEBKIT", start: startWebKit, programs: []string{"WebKitWebDriver"}},
 }
 
 // chosenBrowser is the one that -browser names.
 func chosenBrowser(t testing.TB) *browser {
 	i := slices.IndexFunc(browsers, func(b *browser) bool { return strings.EqualFold(b.name, *browserName) })
 	if i < 0 {
-		t.Fatalf("-browser is %q, want chromium or firefox", *browserName)
+		t.Fatalf("-browser is %q, want chromium, firefox or webkit", *browserName)
 	}
 	return browsers[i]
 }
@@ -108,7 +109,7 @@ func (b *browser) quit() {
 // tab is an open page.
 type tab struct {
 	t       testing.TB
-	ctx     context.Context // for chromedp; nil in Firefox
+	ctx     context.Context // for chromedp; nil in other browsers
 	window  window
 	profile profile
 }
@@ -217,11 +218,17 @@ func (p *tab) clickAmong(css, label string) {
 	p.until("await window.clickHeard, true") // a step of its own, because a click that loads another page must not be repeated
 }
 
-// act clicks an action of the message with the given text.
+// act clicks an action of the message with the given text, in its bar or else in its menu.
 func (p *tab) act(body, label string) {
 	p.t.Helper()
-	p.until("all('.body').find((e) => e.textContent === $[0]).parentNode.focus(), texts('.actions button').includes($[1])", body, label)
-	p.click(label)
+	p.until(`((message, find) => {
+		if (find('.sheet.choice > button', $[1])) return true;
+		if (all('.sheet.choice').length) return document.querySelector('dialog').close(); // the row may get the action later
+		message().focus();
+		return find('.actions button', $[1]) || find('.actions button', 'More actions').click();
+	})(() => all('.body').find((e) => e.textContent === $[0]).parentNode,
+		(css, label) => [...(all('.sheet.choice').length ? document : document.activeElement).querySelectorAll(css)].find((e) => e.textContent === label))`, body, label)
+	p.clickAmong(":is(.sheet, .actions) button:not([aria-busy])", label)
 }
 
 // write replaces the text of a field, as pasting does.

@@ -65,7 +65,9 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	release := proctest.Named("0.3")
 	upgrade := install(t, release)
 	c := startCluster(t, 3)
-	restart := func(node int) *process { return c.restart(node, "--web", strings.TrimPrefix(c.pageOf(node), "http://")) }
+	restart := func(node int) *process {
+		return c.restart(node, "--web", strings.TrimPrefix(c.pageOf(node), "http://"))
+	}
 	f := startFileProxy(t, c)
 	ada, bob, cy := c.signUpAdmin(f.url), open(t, f.url).signUp("bob"), open(t, f.url).signUp("cy")
 	released := ada.version()

@@ -6,6 +6,7 @@ import { emit, on, sleep, state, teamName } from './lib/state.js';
 import { call, check, connect, isSignedOut, request } from './net/connection.js';
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
+import { renewCookies } from './net/servers.js';
 import { allowSeveralDevices, showAccount } from './chat/account.js';
 import { loadConversations, renderList } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
@@ -101,6 +102,8 @@ function listen() {
   addEventListener('storage', (event) => /\/(level|alerts|all) /.test(event.key ?? '') && renderList());
   for (const event of ['online', 'offline', 'pageshow']) addEventListener(event, check);
   for (const event of ['visibilitychange', 'resume']) document.addEventListener(event, check);
+  document.addEventListener('visibilitychange', renewCookies);
+  setInterval(renewCookies, 600000);
   addEventListener('focus', checkRole);
   setInterval(() => document.hidden || checkRole(), 30000);
 }

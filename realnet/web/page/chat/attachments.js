@@ -4,7 +4,7 @@
 import { el, icon } from '../lib/dom.js';
 import { withViews } from './on_demand.js';
 import { labelOf } from './people.js';
-import { beginning, renderPlain } from './text.js';
+import { renderPlain } from './text.js';
 
 /** @typedef {{body: string, author?: number, files?: Received.File[], removedBy?: string, authorErased?: boolean}} Text a message. Servers of version 0.2 send no files */
 /** @typedef {{conversation: number, seq: number, author: number, name: string, date: number, files: Received.File[]}} Shared a message with files. name: of its author */
@@ -42,8 +42,7 @@ export const whyNoText = ({ author, removedBy, authorErased }, several) => (seve
  */
 export function renderBrief(m, more = '') {
   if (!m.body) return el('bdi', whyNoText(m));
-  const text = textOf(m);
-  return [renderPlain(beginning(text)), beginning(text) !== text && more, filesOf(m).length && el('span', namesOf(m).map(renderClip))];
+  return [renderPlain(textOf(m), 200, more), filesOf(m).length && el('span', namesOf(m).map(renderClip))];
 }
 
 /** @param {import('../lib/dom.js').Child} name of a file */

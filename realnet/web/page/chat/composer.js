@@ -4,22 +4,27 @@
 /** @import { Draft } from './drafts.js' */
 /** @import { Timeline } from './timeline.js' */
 import { utf8 } from '../lib/bytes.js';
-import { button, confirm, el, fill, reconcile, showError, toast } from '../lib/dom.js';
+import { button, confirm, el, fill, icon, reconcile, showError, toast, typeInto } from '../lib/dom.js';
 import { emit, isRoom, on, state } from '../lib/state.js';
+import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, post } from '../net/sender.js';
-import { filesOf, summaryOf, textOf, withFiles } from './attachments.js';
+import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
 import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
+import { endsInBlock } from './markup.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
-import { finding } from './on_demand.js';
+import { finding, picking, showHelp } from './on_demand.js';
 import { labelOf, onPeople, titleOf } from './people.js';
+import { choose, mayPost, withAccountNames } from './questions.js';
 import { changeRoom } from './rooms.js';
+import { takeBack } from './row_actions.js';
 
 // the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
 const IME = 229;
 
-const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
+/** tool is a button with a sign in a circle. @param {string} label @param {string} lines @param {() => unknown} action @param {`.${string}`} style */
+const tool = (label, lines, action, style) => Object.assign(button(icon(`M2.5 10a7.5 7.5 0 0 0 15 0a7.5 7.5 0 0 0-15 0${lines}`), action, style), { ariaLabel: label, title: label });
 
 let composers = 0;
 
@@ -34,9 +39,12 @@ export class Composer {
   #alsoLabel = el('span.name');
   #also = el('input', { type: 'checkbox' });
   #alsoRow = el('label.check', { hidden: true }, this.#also, this.#alsoLabel);
-  #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#send);
+  #help = tool('Formatting and keys', 'M8 8a2 2 0 1 1 3 1.7q-1 .5-1 1.5M10 13.8v.2', showHelp, '.icon.helps');
+  #emoji = tool('Insert an emoji', 'M7 12a3.5 3.5 0 0 0 6 0M7.7 8v.2M12.3 8v.2', () => this.#pickEmoji(), '.icon');
+  #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#help, this.#emoji, this.#send);
+  #inBlock = el('small', { hidden: true }, 'In a code block, Enter begins a new line. End it with ``` to send.');
   #typing = el('div.typing');
-  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#readOnly, this.#form, this.#typing);
+  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#readOnly, this.#inBlock, this.#form, this.#typing);
   /** @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it */
   tray;
 
@@ -151,6 +159,7 @@ export class Composer {
     this.#hint.show(this.#conversation);
     this.#renderRights(Boolean(written || this.#draft.files));
     this.#renderTarget();
+    this.#inBlock.hidden = this.#form.hidden || isTouchScreen() || !endsInBlock(written);
     this.tray?.show(this.#conversation, this.#root, this.#draft);
     if (input.value !== written) {
       input.value = written;
@@ -171,11 +180,11 @@ export class Composer {
   /** @param {boolean} hasDraft */
   #renderRights(hasDraft) {
     const c = this.#conversation;
-    const lines = whyReadOnly(c, this.#root);
+    const lines = c.repliesOnly && isWritable(c) && !this.#root && !this.#draft.edit ? ['Only owners begin messages here. You can reply in threads.'] : whyReadOnly(c, this.#root);
     this.#form.hidden = lines.length > 0;
     this.#input.placeholder = this.#root ? 'Reply…' : `Message ${titleOf(c)}`;
     this.#input.ariaLabel = this.#root ? 'Reply in the thread' : 'Message';
-    this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit);
+    this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit || c.repliesOnly);
     if (this.#root) fill(this.#alsoLabel, isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group' : 'as a direct message'}`);
     if (lines.length > 0 && hasDraft) lines.push('Your draft');
     reconcile(this.#readOnly, lines, String, (text) => {
@@ -197,9 +206,9 @@ export class Composer {
     const target = isWritable(this.#conversation) && targetOf(this.#draft);
     const label = this.#draft.edit ? 'Save' : 'Send';
     if (this.#send.textContent !== label) fill(this.#send, label);
-    const parts = target ? [[this.#draft.edit ? 'Editing' : `Replying to ${labelOf(target.name)}`, [...summaryOf(target)].slice(0, 200).join('')], []] : [];
+    const parts = target ? [[this.#draft.edit ? 'Editing' : `Replying to ${labelOf(target.name)}`, target.body], []] : [];
     reconcile(this.#quote, parts, String,
-      ([title, body]) => (title ? el('p.quote', el('b', title), ' ', el('bdi', body)) : button('Cancel', () => this.cancel(), '.quiet')));
+      ([title]) => (title && target ? el('p.quote', el('b', title), ' ', renderBrief(target)) : button('Cancel', () => this.cancel(), '.quiet')));
   }
 
   /** @param {Message} old @param {Message | undefined} today */
@@ -228,19 +237,44 @@ export class Composer {
     return (edit ? filesOf(edit.message) : files).map((f) => f.name);
   }
 
-  async #submit() {
-    const body = this.#input.value.trimEnd();
-    const c = this.#conversation;
-    const { maxBody } = state.hello.policy;
-    const bytes = utf8(withFiles(body, this.#names())).length;
-    if (!bytes || this.tray?.blocksSending()) return;
-    if (bytes > maxBody) return toast(`This text has ${bytes.toLocaleString()} bytes. A message can have ${maxBody.toLocaleString()}.`);
+  async #pickEmoji() {
+    const { showPicker } = await picking();
+    const { selectionStart, selectionEnd } = this.#input;
+    showPicker(this.#emoji.getBoundingClientRect(), (emoji) => typeInto(this.#input, emoji, selectionStart, selectionEnd), 'Insert an emoji');
+  }
 
-    const target = targetOf(this.#draft);
-    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target);
+  // unchanged gives a function that says whether the same draft is still shown.
+  #unchanged() {
     const now = () => [this.#shown, this.#input.value, this.#names()].join();
     const before = now();
-    if (await this.#hint.mayPost(c, body) && now() === before) await this.#post(body);
+    return () => now() === before;
+  }
+
+  async #submit() {
+    const { edit } = this.#draft;
+    const target = targetOf(this.#draft);
+    const typed = this.#input.value.trimEnd();
+    const isEmpty = !withFiles(typed, this.#names());
+    if ((isEmpty && !edit) || this.tray?.blocksSending()) return;
+    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target);
+    if (isEmpty && edit) return takeBack(edit.message, () => this.#draft.edit && this.cancel());
+
+    const isSame = this.#unchanged();
+    const body = await withAccountNames(typed);
+    if (body === null || !isSame()) return;
+    const bytes = utf8(withFiles(body, this.#names())).length;
+    if (bytes > state.hello.policy.maxBody) return this.#offerFile(bytes);
+    if ((edit || await mayPost(this.#conversation, body)) && isSame()) await this.#post(body);
+  }
+
+  /** offerFile empties the field only once the draft has the file. @param {number} bytes */
+  async #offerFile(bytes) {
+    const why = `This text has ${bytes.toLocaleString()} bytes. A message can have ${state.hello.policy.maxBody.toLocaleString()}.`;
+    const [isSame, text, files] = [this.#unchanged(), this.#input.value, this.#names().length];
+    if (!text || !this.tray || this.tray.whyClosed()) return toast(why);
+    if (!await choose('Attach this text as a file?', `${why} Names in a file mention nobody.`, 'Attach as a file') || !isSame()) return;
+    await this.tray.add([new File([text], 'message.txt', { type: 'text/plain' })]);
+    if (this.#input.value === text && this.#names().length > files) typeInto(this.#input, '', 0, text.length);
   }
 
   /** @param {string} body */
@@ -251,7 +285,7 @@ export class Composer {
     /** @type {Sent.Send} */
     const send = { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body };
     /** @type {Sent.Send} */
-    const place = root ? { replyTo: root, placement: this.#also.checked ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' } : { replyTo: replyTo?.seq };
+    const place = root ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' } : { replyTo: replyTo?.seq };
     /** @type {Command} */
     const command = edit ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } } : { send: { ...send, ...place } };
     const named = targetOf(this.#draft) ?? (root ? this.#timeline.held(root) ?? state : undefined); // the root is no later than state.index
@@ -268,7 +302,7 @@ export class Composer {
       this.load();
       throw error;
     }
-    await this.#hint.check(c, body);
+    await this.#hint.check(c, body, edit?.message.body);
   }
 
   /** @param {Message} target @returns {Promise<void>} */
@@ -313,7 +347,8 @@ export class Composer {
     const plain = inField && !shiftKey && !altKey && !command;
     if (inField && (this.#suggestions?.takes(event) || (plain && key === 'Tab' && this.#tabEarly()))) return event.preventDefault();
     const editable = plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
-    if (inField && key === 'Enter' && !shiftKey && (command || !isTouchScreen())) this.#submit();
+    const breaksLine = () => isTouchScreen() || endsInBlock(this.#input.value.slice(0, this.#input.selectionStart));
+    if (inField && key === 'Enter' && !shiftKey && (command || !breaksLine())) this.#submit();
     else if (key === 'Escape' && this.#quote.firstChild) this.cancel();
     else if (editable) this.compose('edit', editable);
     else return;

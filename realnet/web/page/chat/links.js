@@ -1,4 +1,4 @@
-// Where a link in a text ends: where a reader thinks that it does. cmd/parley/internal/markup/links.go explains the rules.
+// Where a link in a text ends: where a reader thinks that it does. internal/markup/links.go explains the rules.
 
 /** @type {Record<string, string | undefined>} */
 const CLOSERS = { '(': ')', '[': ']', '{': '}' };

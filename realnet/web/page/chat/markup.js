@@ -1,4 +1,4 @@
-// Finds the formatting in a message. It follows cmd/parley/internal/markup, which explains the rules.
+// Finds the formatting in a message. It follows internal/markup, which explains the rules.
 
 import { isLink, linkAt } from './links.js';
 
@@ -25,6 +25,15 @@ export const mentionedNames = (text) => [...new Set(afterAts(text).map(nameIn))]
 
 /** mentions follows chat.Mentions. @param {string} text @param {string} name */
 export const mentions = (text, name) => afterAts(text).some((word) => [word, nameIn(word)].includes(name.toLowerCase()));
+
+/** placesOfAts gives where a name in any script may begin, outside code and links. @param {string} text */
+export const placesOfAts = (text) => [...text.replace(PIECES, (piece) => (piece[0] === '@' ? piece : ' '.repeat(piece.length))).matchAll(/(?<![a-z\d])@/gi)].map((at) => at.index);
+
+/** endsInBlock says that a code block has begun and not ended. @param {string} text */
+export const endsInBlock = (text) => text.split(/`{3,}/).length % 2 === 0;
+
+/** endsInCode says the same of any code. @param {string} text */
+export const endsInCode = (text) => endsInBlock(text) || (text.split(/`{3,}|\n/).at(-1) ?? '').split('`').length % 2 === 0;
 
 // BROADCASTS are the names that mention many members at once.
 export const BROADCASTS = ['channel', 'everyone', 'here'];

@@ -1,19 +1,18 @@
 // A mention reaches only the members of a room. The hint tells the writer who was not reached, and offers to add them.
-// It also asks before a text mentions all members of a large room.
 
 /** @import { Conversation } from './conversations.js' */
-import { button, confirm, el, fill, theDialog, toast } from '../lib/dom.js';
-import { hasBroadcasts, isRoom, remember, remembered, state } from '../lib/state.js';
+import { button, el, fill, toast } from '../lib/dom.js';
+import { isRoom, remember, remembered, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { NO_CONVERSATION, isWritable } from './conversations.js';
-import { broadcastIn, mentionedNames } from './markup.js';
+import { mentionedNames } from './markup.js';
+import { isBroadcast } from './names.js';
 import { grant } from './namesake.js';
-import { labelOf, titleOf } from './people.js';
+import { labelOf, personOf } from './people.js';
 import { changeRoom } from './rooms.js';
-import { isBroadcast, listed } from './text.js';
+import { listed } from './text.js';
 
 const MAX_NAMES = 10; // of one text; each costs a query
-const SMALL_ROOM = 20; // members
 
 /** @param {Conversation} room @param {string[]} names */
 async function notMembers(room, names) {
@@ -38,22 +37,15 @@ export class MentionHint {
     if (names.length > 0) notMembers(c, names).then((still) => this.#drop(c, names.filter((name) => !still.includes(name))));
   }
 
-  /** mayPost says whether the user wants a text sent to c. @param {Conversation} c @param {string} text @returns {Promise<boolean>} */
-  async mayPost(c, text) {
-    const name = c.members > SMALL_ROOM && hasBroadcasts() && broadcastIn(text);
-    if (!name) return true;
-    const others = (c.members - 1).toLocaleString();
-    const reach = name === 'here' ? `those of the ${others} other members of ${titleOf(c)} who are online` : `all ${others} other members of ${titleOf(c)}`;
-    return new Promise((answer) => {
-      confirm(`Send with @${name}?`, `It notifies ${reach}.`, 'Send', () => answer(true), '.primary');
-      theDialog().addEventListener('close', () => answer(false), { once: true });
-    });
-  }
-
-  /** check looks at a text that the user has sent to c. @param {Conversation} c @param {string} text */
-  async check(c, text) {
-    const names = isRoom(c) ? mentionedNames(text).filter((name) => name !== state.me.name.toLowerCase() && !isBroadcast(name)) : [];
-    if (names.length === 0) return;
+  /** check looks at a text that the user has sent to c. @param {Conversation} c @param {string} text @param {string} [replaced] the text before an edit */
+  async check(c, text, replaced) {
+    const earlier = [state.me.name.toLowerCase(), ...mentionedNames(replaced ?? '')];
+    const added = mentionedNames(text).filter((name) => !earlier.includes(name));
+    if (replaced && added.length > 0) toast(`An edit notifies nobody. Mention ${listed(added.slice(0, MAX_NAMES).map((name) => `@${name}`))} again in a new message.`);
+    const names = added.filter((name) => !isBroadcast(name));
+    const outside = isRoom(c) ? [] : names.filter((name) => personOf(name) && !c.name.toLowerCase().split(',').includes(name));
+    if (outside.length > 0) toast(`${listed(outside.slice(0, MAX_NAMES).map(labelOf))} cannot read this conversation, and will not be told.`);
+    if (!isRoom(c) || names.length === 0) return;
     const absent = [];
     const unknown = [];
     for (const name of (await notMembers(c, names)).slice(0, MAX_NAMES)) {
@@ -61,7 +53,7 @@ export class MentionHint {
       if (account) absent.push(account);
       else unknown.push(`@${name}`);
     }
-    if (unknown.length > 0) toast(`${listed(unknown)} reached nobody: no account has that name.`);
+    if (unknown.length > 0) toast(`${listed(unknown)} reached nobody: no account has that name.${unknown.includes('@all') ? ' To reach all members, write @channel.' : ''}`);
     this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
   }
 

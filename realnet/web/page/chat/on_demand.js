@@ -44,8 +44,11 @@ export const administration = loader('admin', () => import('../parts/admin/admin
 export const erasing = loader('erasure', () => import('../parts/erasure/erasure.js'));
 export const finding = loader('find', () => import('../parts/find/find.js'));
 export const notifying = loader('notifications', () => import('../parts/notifications/notifications.js'));
+export const picking = loader('picker', () => import('../parts/picker/picker.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
+const writing = loader('writing', () => import('../parts/writing/writing.js'));
+export const showHelp = async () => (await writing()).showHelp();
 export const fileViews = loader('files', async () => views = await import('../parts/files/files.js'));
 /** @type {typeof import('../parts/files/files.js') | undefined} */
 let views;
@@ -61,14 +64,14 @@ export function withViews(node, use) {
 
 // startListeners tries until it succeeds, as no click would ask for these files again.
 function startListeners() {
-  Promise.all([notifying(), erasing()]).catch(() => {
+  Promise.all([notifying(), erasing(), writing()]).catch(() => {
     clearTimeout(startTimer);
     startTimer = setTimeout(startListeners, 10000);
   });
 }
 
 // prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
-// It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages, and erasure.
+// It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages, writing for keys, and erasure.
 export const prefetch = () => Promise.allSettled([uploading(), startListeners(), ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile)]);
 
 // showSearch opens its field at once, so that no key is lost while the rest loads.

@@ -14,27 +14,35 @@ import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson 
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
-import { broadcastIn, clock, dateAndTime, day, listed, mentions, renderExcerpt, renderText, when } from './text.js';
+import { broadcastIn, clock, dateAndTime, day, listed, mentions, renderLine, renderText, when } from './text.js';
 import './typing.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
+const FOLD_LINES = 20; // a longer text is folded, to the height in page.css
+const LINE = 110; // characters, on a wide screen
 
-/** @typedef {'reply' | 'edit' | 'unsend' | 'markUnread' | 'copyLink'} TimelineAction the actions that a row leaves to its timeline */
+/** @type {Set<number>} the positions of the long messages that the user has opened */
+const unfolded = new Set();
+
+/** @typedef {'reply' | 'edit' | 'unfold' | 'markUnread' | 'copyLink'} TimelineAction the actions that a row leaves to its timeline */
 /** @typedef {ReturnType<typeof describeRow>} Row */
 
 /** @param {Message} m */
 export const isMine = (m) => m.author === state.me.uid;
 
 /** @param {Message} m */
-export const isEditable = (m) => isMine(m) && m.body !== '' && !m.notice && Date.now() - m.date < EDIT_MS;
+const isRecent = (m) => Date.now() - m.date < EDIT_MS;
+
+/** @param {Message} m */
+export const isEditable = (m) => isMine(m) && m.body !== '' && !m.notice && (isRecent(m) || state.hello.policy.editAlways);
 
 /**
  * @param {Conversation} c @param {Message} m
- * @param {{previous?: Message, quoted?: Message, isNew: boolean, inThread?: number, several?: boolean}} around isNew: the line "New messages" stands above m.
+ * @param {{previous?: Message, quoted?: Message, linked?: Message[], isNew: boolean, inThread?: number, several?: boolean}} around isNew: the line "New messages" stands above m.
  *   inThread: the root, if the timeline shows a thread. several: m stands for a run of erased messages
  */
-export function describeRow(c, m, { previous, quoted, isNew, inThread = 0, several }) {
+export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThread = 0, several }) {
   const { conversation, seq, index, author, name, date, body, program } = m;
   const activity = activityOf(m);
   const root = rootOf(m);
@@ -55,14 +63,17 @@ export function describeRow(c, m, { previous, quoted, isNew, inThread = 0, sever
     mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
     broadcasts: hasBroadcasts(),
     answersMe: mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
-    quote: quoted && { href: root ? `${thread}/${seq}` : linkToMessage(quoted), name: quoted.name, body: quoted.body, files: filesOf(quoted),
-      author: quoted.author, program: quoted.program, removedBy: quoted.removedBy, authorErased: quoted.authorErased },
+    quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
+    linked: linked.map((other) => describeQuote(other, linkToMessage(other))),
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
     reactions: body ? activity.reactions.map(describeReaction) : [],
     replies: !inThread && activity.replies > 0 && describeReplies(activity),
     actions: actionsFor(c, m, inThread, pinnedBy !== ''),
   };
 }
+
+/** @param {Message} m @param {string} href */
+const describeQuote = ({ name, body, files, author, program, removedBy, authorErased, date }, href) => ({ href, name, body, files, author, program, removedBy, authorErased, date });
 
 /** @param {Received.Reaction} reaction */
 function describeReaction({ emoji, count: n, names, mine }) {
@@ -81,13 +92,13 @@ function actionsFor(c, m, inThread, isPinned) {
   const attaches = isWritable(c) && m.body && knowsLevel7();
   if (attaches) actions.push('react');
   if (attaches && !inThread && (rootOf(m) || m.seq) >= c.first) actions.push('thread');
-  if (isWritable(c) && m.body && !inThread) actions.push('reply');
+  if (isWritable(c) && m.body && !inThread && !c.repliesOnly) actions.push('reply');
   if (attaches) actions.push(isPinned ? 'unpin' : 'pin');
   if (c.member && !isMine(m) && !inThread) actions.push('markUnread');
   if (m.body) actions.push('copyLink');
   if (isWritable(c) && isEditable(m)) actions.push('edit');
   const isOwn = isMine(m) && m.body && !m.notice;
-  if (c.member && (isEditable(m) || (isOwn && state.takesBackAlways))) actions.push('unsend');
+  if (c.member && isOwn && (isRecent(m) || state.takesBackAlways)) actions.push('unsend');
   else if (hasErasure() && m.body && m.author) {
     if (!isMine(m)) actions.push('report');
     if (isRoom(c) && (c.owner || state.me.admin)) actions.push('remove');
@@ -118,7 +129,8 @@ export function renderRow(row, id, act) {
     if (fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
     fill(message, renderPin(row), picture, el('header', hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author, ' ', time),
       row.refers && body && renderQuote(row),
-      body ? textOf(row) && renderText(textOf(row)) : el('p.notice', row.absent),
+      body ? textOf(row) && renderFolded(row, id, act) : el('p.notice', row.absent),
+      row.linked.map((m) => el('a.quote.linked', { href: m.href }, el('b', authorOf(m.name, m.program), ' ', el('time', dateAndTime(m.date))), renderBrief(m, '…'))),
       row.files.length && renderFiles(row, id),
       isWarning && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
       body && (row.edited || row.alsoIn) && el('small', row.edited && 'edited', row.edited && row.alsoIn && ' · ', row.alsoIn && ['Also sent to ', el('bdi', row.alsoIn)]),
@@ -127,6 +139,28 @@ export function renderRow(row, id, act) {
   }
   roveIn(message);
   return el('li', row.newDay && el('h2.line', day(date)), row.isNew && el('h2.line.new', 'New messages'), message);
+}
+
+/** renderFolded judges by the text, because measuring each row would take a layout. @param {Row} row @param {string} id @param {(action: TimelineAction) => unknown} act */
+function renderFolded(row, id, act) {
+  const body = renderText(textOf(row));
+  const lines = [...body.querySelectorAll('p, pre, blockquote, li, tr, h3')].flatMap((block) => block.textContent.split('\n'));
+  if (lines.reduce((sum, line) => sum + (Math.ceil(line.length / LINE) || 1), 0) <= FOLD_LINES) return body;
+  const toggle = el('button.link.roving', { id: `${id}-fold` });
+  const draw = () => {
+    const isFolded = body.classList.toggle('folded', !unfolded.has(row.index));
+    Object.assign(toggle, { textContent: isFolded ? 'Show more' : 'Show less', ariaExpanded: `${!isFolded}` });
+  };
+  toggle.onclick = () => {
+    const folds = unfolded.delete(row.index);
+    if (!folds) unfolded.add(row.index);
+    draw();
+    if (folds) toggle.scrollIntoView({ block: 'nearest' });
+    else act('unfold');
+  };
+  body.addEventListener('focusin', () => body.matches('.folded:has(:focus-visible)') && toggle.click()); // Tab has reached a link
+  draw();
+  return [body, el('div.fold', toggle)];
 }
 
 /** roveIn lets Tab reach a message's controls only while it is selected. Otherwise a busy room would have hundreds of stops. @param {HTMLElement} message */
@@ -150,7 +184,7 @@ function renderReplies({ replies, thread }) {
 /** renderNotice gives a topic its own direction. @param {string} body */
 function renderNotice(body) {
   const [, words, topic] = body.match(/^(set the topic: )(.*)$/s) ?? [];
-  return topic ? [words, renderExcerpt(topic)] : el('bdi', body);
+  return topic ? [words, renderLine(topic)] : el('bdi', body);
 }
 
 /** @param {Row} row */

@@ -1,10 +1,14 @@
-// What the user can do with a message. A mouse and the keys get a bar of icons. A finger gets a sheet, as a bar would cover the text.
+// What the user can do with a message. A mouse and the keys get a bar with the usual actions, and a menu with all.
+// A finger gets that menu as a sheet, as a bar would cover the text.
 
 /** @import { Row, TimelineAction } from './row.js' */
-import { button, closeDialog, dialog, el, fill, focusKeeper, icon, showError, theDialog } from '../lib/dom.js';
+import { button, closeDialog, confirm, dialog, el, fill, focusKeeper, icon, placeDialog, showError, theDialog } from '../lib/dom.js';
+import { hasErasure } from '../lib/state.js';
+import { isTouchScreen } from '../lib/touch.js';
+import { aboutMessage, runNow } from '../net/sender.js';
 import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
 import { renderBrief } from './attachments.js';
-import { erasing, loader } from './on_demand.js';
+import { erasing, picking } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';
 
@@ -14,7 +18,7 @@ const BIN = 'M4 6h12M8 6V3h4v3M5.5 6l1 11h7l1-11';
 export const ACTIONS = {
   react: { label: 'Add a reaction', lines: 'M17 10a7 7 0 1 1-7-7M7 12a3.5 3.5 0 0 0 6 0M7.5 8v.2M12 8v.2M16 2v4M14 4h4' },
   thread: { label: 'Reply in thread', lines: 'M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4' },
-  reply: { label: 'Reply', lines: 'M8 4 3 9l5 5M3 9h8a6 6 0 0 1 6 6' },
+  reply: { label: 'Quote', lines: 'M4 4v12M8 6h9M8 10h9M8 14h5' },
   pin: { label: 'Pin', lines: PIN },
   unpin: { label: 'Unpin', lines: `${PIN}M3 3l14 14` },
   markUnread: { label: 'Mark unread', lines: 'M3 5h14v10H3zM3 6l7 5 7-5' },
@@ -23,35 +27,48 @@ export const ACTIONS = {
   unsend: { label: 'Take back', lines: BIN },
   report: { label: 'Report', lines: 'M5 17V3h10l-2 4 2 4H5' },
   remove: { label: 'Remove', lines: BIN },
+  more: { label: 'More actions', lines: 'M4 9.5h1v1H4zM9.5 9.5h1v1h-1zM15 9.5h1v1h-1z' },
 };
 
 /** @typedef {keyof typeof ACTIONS} Action */
 
 const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)'); // as in activity.css
-const picker = loader('picker', () => import('../parts/picker/picker.js'));
 let hadKeyboard = false; // when the pointer went down
 
 // No browser tells of an on-screen keyboard, and a field keeps the focus when the user puts it away.
-const hasKeyboard = () => document.activeElement?.localName === 'textarea' && matchMedia('(pointer: coarse)').matches
+const hasKeyboard = () => document.activeElement?.localName === 'textarea' && isTouchScreen()
   && (visualViewport?.height ?? innerHeight) < 0.65 * screen.height;
 
 /** @param {Row} row @param {Action} action @param {(action: TimelineAction) => unknown} act */
 function perform(row, action, act) {
   if (action === 'react') return pickReaction(row);
+  if (action === 'more') return showSheet(row, act);
+  if (action === 'unsend') return takeBack(row);
   if (action === 'thread') return goTo(row.thread);
   if (action === 'report' || action === 'remove') return erasing().then((loaded) => loaded[action](row));
   return action === 'pin' || action === 'unpin' ? void pin(row, action === 'unpin').catch(showError) : act(action);
+}
+
+/** takeBack asks first. @param {{conversation: number, seq: number, index: number}} m @param {() => unknown} [agreed] */
+export const takeBack = (m, agreed) => confirm('Take this message back?',
+  `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`, 'Take back', () => {
+    agreed?.();
+    return runNow({ unsend: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m));
+  });
+
+/** The browser cannot return the focus from a dialog: the bar is hidden by then, and the row may be a new one. @param {() => void} refocus */
+function refocusOnClose(refocus) {
+  const isLost = () => !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
+  theDialog().addEventListener('close', () => isLost() && refocus(), { once: true });
 }
 
 /** @param {Row} row */
 async function pickReaction(row) {
   const from = document.activeElement?.getBoundingClientRect();
   const refocus = focusKeeper();
-  const { showPicker } = await picker();
+  const { showPicker } = await picking();
   if (theDialog().open) return;
-  // The browser cannot return the focus: the bar is hidden by now, and the row may be a new one.
-  const isLost = () => !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
-  theDialog().addEventListener('close', () => isLost() && refocus(), { once: true });
+  refocusOnClose(refocus);
   showPicker(from, (emoji) => {
     refocus();
     react(row, emoji, false).catch(showError);
@@ -85,33 +102,61 @@ export function renderReactions(row, id) {
   }), mayReact && Object.assign(iconButton('react', () => pickReaction(row)), { className: 'add', tabIndex: -1 }));
 }
 
+/** inBar chooses one way to react, one to answer, and one more action. @param {Action[]} actions @returns {Action[]} */
+function inBar(actions) {
+  const first = (/** @type {Action[]} */ ...wanted) => wanted.filter((action) => actions.includes(action)).slice(0, 1);
+  const usual = [...first('react'), ...first('thread', 'reply'), ...first('edit', 'copyLink')];
+  return usual.length < actions.length ? [...usual, 'more'] : usual;
+}
+
 /** offerActions draws the bar only when it is first needed. @param {HTMLElement} message @param {Row} row @param {(action: TimelineAction) => unknown} act */
 export function offerActions(message, row, act) {
   const bar = message.appendChild(el('div.actions'));
-  const draw = () => bar.firstChild || fill(bar, quickReactions(row, 3).map((node) => Object.assign(node, { tabIndex: -1 })),
-    row.actions.map((action) => iconButton(action, () => perform(row, action, act))));
+  const draw = () => bar.firstChild || fill(bar, quickReactions(row, 1).map((node) => Object.assign(node, { tabIndex: -1 })),
+    inBar(row.actions).map((action) => iconButton(action, () => perform(row, action, act))));
   message.addEventListener('focusin', draw);
   message.onpointerenter = draw;
   message.onpointerdown = () => { hadKeyboard = hasKeyboard(); };
   message.onclick = (event) => { // the tap that puts a keyboard away does nothing else
-    const isControl = /** @type {Element} */ (event.target).closest('a, button, .avatar');
+    const isControl = /** @type {Element} */ (event.target).closest('a[href], button, .avatar');
     if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && row.actions.length > 0) showSheet(row, act);
   };
 }
 
 /** @param {Row} row @param {(action: TimelineAction) => unknown} act */
 function showSheet(row, act) {
+  const from = document.activeElement?.getBoundingClientRect();
+  const message = document.activeElement?.closest('article');
+  const refocus = message ? focusKeeper() : () => {};
   const run = (/** @type {Action} */ action) => () => {
     closeDialog();
+    refocus();
     return perform(row, action, act);
   };
-  dialog(labelOf(row.name), el('div.sheet', el('p.quote', row.absent || renderBrief(row)),
+  dialog(labelOf(row.name), el('div.sheet.choice', { onkeydown: moveInSheet }, el('p.quote', row.absent || renderBrief(row)),
     row.actions.includes('react') && el('div.quicks', quickReactions(row, 5).map((node) => {
       node.addEventListener('click', closeDialog);
       return node;
     }), iconButton('react', run('react'))),
     row.actions.filter((action) => action !== 'react').map((action) => button([icon(ACTIONS[action].lines), ACTIONS[action].label], run(action), `.quiet.${action}`)),
     row.reactions.length > 0 && el('ul', { ariaLabel: 'Reactions' }, row.reactions.map(({ emoji, who }) => el('li', renderEmoji(emoji), el('span', who))))));
+  placeDialog(from);
+  message?.classList.add('acting');
+  theDialog().addEventListener('close', () => message?.classList.remove('acting'), { once: true });
+  refocusOnClose(refocus);
+  if (!isTouchScreen()) sheetItems()[0]?.focus();
+}
+
+const sheetItems = () => /** @type {HTMLElement[]} */ ([...theDialog().querySelectorAll('.sheet > button')]);
+
+/** @param {KeyboardEvent} event */
+function moveInSheet(event) {
+  const items = sheetItems();
+  const i = items.findIndex((item) => item === event.target);
+  const to = { ArrowUp: i - 1, ArrowDown: (i + 1) % items.length, Home: 0, End: -1 }[event.key];
+  if (to === undefined) return;
+  event.preventDefault();
+  items.at(to)?.focus();
 }
 
 // A tap beside a sheet closes it.

@@ -1,11 +1,14 @@
 // How texts and times are shown.
 
-import { RIGHT_TO_LEFT, el } from '../lib/dom.js';
-import { emojiNamed, loadEmoji } from './emoji.js';
+/** @import { Block } from './blocks.js' */
 /** @import { Span } from './markup.js' */
-import { hasBroadcasts, state } from '../lib/state.js';
-import { BROADCASTS, parse } from './markup.js';
-import { nameOf, personOf, showPerson } from './people.js';
+import { RIGHT_TO_LEFT, el } from '../lib/dom.js';
+import { sleep, state } from '../lib/state.js';
+import { knownServers } from '../net/servers.js';
+import { blocksOf, isBlank } from './blocks.js';
+import { emojiNamed, loadEmoji } from './emoji.js';
+import { isBroadcast, renderName } from './names.js';
+import { labelOf, nameOf } from './people.js';
 
 export { broadcastIn, mentions } from './markup.js';
 
@@ -16,17 +19,24 @@ const MAX_ELEMENTS = 2000; // of one text; 20,000 take a browser a second
  * @param {string} text
  */
 export function renderText(text) {
-  const lines = parse(text);
+  const lines = blocksOf(text);
   const parts = lines.flatMap((line) => [line, ...line.spans]).filter((part) => part.kind !== 'text' || ('style' in part && part.style));
-  if (parts.length > MAX_ELEMENTS) return el('div.body', el('p', text));
+  if (parts.length + lines.flatMap((line) => line.cells ?? []).length > MAX_ELEMENTS) return el('div.body', el('p', text));
   const body = el('div.body');
   /** @type {HTMLElement} */
   let parent = body;
   let plain = ''; // not yet in parent
   let gap = '\n'; // empty lines show only within a paragraph
   const flush = () => { if (plain) parent.append(plain); plain = ''; };
-  for (const { kind, marker, spans } of lines) {
-    if (kind === 'text' && spans.every((span) => !span.text.trim())) {
+  /** @type {string[]} of the last table's columns */
+  let aligns = [];
+  for (const line of lines) {
+    const { kind, marker, spans } = line;
+    if (line.aligns) body.append(el('section.table', { tabIndex: 0 }, el('table', { dir: directionOf(spans) }))); // keys can scroll it
+    if (kind === 'row') body.lastElementChild?.firstElementChild?.append(renderCells(line, aligns = line.aligns ?? aligns));
+    if (kind === 'heading') body.append(el('h3', { className: `h${marker.length}`, dir: directionOf(spans) }, spans.map(styled)));
+    if (kind === 'row' || kind === 'heading') continue;
+    if (kind === 'text' && isBlank(spans)) {
       gap += '\n';
       continue;
     }
@@ -54,11 +64,23 @@ export function renderText(text) {
   return body;
 }
 
+/** @param {Block} row @param {string[]} aligns */
+const renderCells = (row, aligns) => el('tr', row.cells?.map((cell, i) => el(row.aligns && !isBlank(cell) ? 'th' : 'td', { className: aligns[i] ?? '' }, cell.map(styled))));
+
 /** @param {Span[]} spans */
 const directionOf = (spans) => (RIGHT_TO_LEFT.test(spans.map((span) => (span.kind === 'text' ? span.text : '')).join('').match(/\p{L}/u)?.[0] ?? '') ? 'rtl' : 'ltr');
 
+/** @param {number} style of a span @param {Node | string} content */
+export const inStyle = (style, content) => /** @type {const} */ (['b', 'i', 's']).reduce((node, tag, i) => (style >> i & 1 ? el(tag, node) : node), content);
+
 /** @param {Span} span */
-const styled = (span) => /** @type {const} */ (['b', 'i', 's']).reduce((node, tag, i) => (span.style >> i & 1 ? el(tag, node) : node), renderSpan(span));
+const styled = (span) => inStyle(span.style, renderSpan(span));
+
+/** ownHash gives the place that a link names in this Parley, under any of its addresses. @param {string} url */
+export function ownHash(url) {
+  const [, origin, hash] = url.match(/^(https?:\/\/[^/?#]+)\/?(?:\?account=\d+)?(#\/(?:c|to|admin)\/.+)/i) ?? [];
+  return hash && [location.origin, state.url, ...knownServers()].some((own) => own.replace(/\/$/, '') === origin.toLowerCase()) ? hash : '';
+}
 
 /** @param {Span} span @returns {Node | string} */
 function renderSpan({ kind, text, target }) {
@@ -67,49 +89,64 @@ function renderSpan({ kind, text, target }) {
   if (kind === 'emoji') return renderEmoji(text);
   if (!target) return text;
   const link = el('a', { href: target, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, kind === 'link' ? text : el('bdi', text));
+  const hash = ownHash(target);
+  if (hash || /^m/i.test(target)) Object.assign(link, { href: hash || target, target: '' });
   if (kind === 'link') return link;
   link.title = target;
   return el('span', link, ' ', el('small', { dir: 'ltr' }, `(${link.host || target})`));
 }
 
-/** isBroadcast says whether a name behind @ mentions many members at once. @param {string} name */
-export const isBroadcast = (name) => hasBroadcasts() && BROADCASTS.includes(name.toLowerCase());
-
-/** @param {string} typed with its @ or # */
-function renderName(typed) {
-  const name = typed.slice(1);
-  if (typed[0] === '#') return el('a.named', { href: `#/to/${encodeURIComponent(typed)}`, dir: 'ltr' }, typed);
-  if (isBroadcast(name)) return el('span.named.me', { dir: 'ltr' }, typed);
-  const isMe = name.toLowerCase() === state.me.name?.toLowerCase();
-  return el(isMe ? 'a.named.me' : 'a.named', { href: `#/to/${name}`, title: typed, dir: 'ltr', onclick: (event) => openCard(event, name) }, '@', nameOf(name));
-}
-
-/** openCard leaves the click to the link if it asks for a new tab, or if the page has no profile to show. @param {MouseEvent} event @param {string} name */
-function openCard(event, name) {
-  if (!personOf(name) || event.ctrlKey || event.metaKey || event.shiftKey) return;
-  event.preventDefault();
-  event.stopPropagation();
-  showPerson(name);
+/** @param {string} typed */
+function emojiOf(typed) {
+  const [, name, , tone] = typed.split(':');
+  return emojiNamed(name, Number(tone?.at(-1) ?? 0));
 }
 
 /** renderEmoji shows the name until the table has arrived. @param {string} typed */
 function renderEmoji(typed) {
-  const [, name, , tone] = typed.split(':');
   const node = el('span', typed);
   loadEmoji().then(() => {
-    const emoji = emojiNamed(name, Number(tone?.at(-1) ?? 0));
+    const emoji = emojiOf(typed);
     if (emoji) Object.assign(node, { textContent: emoji, title: typed, className: 'emoji' });
   });
   return node;
 }
 
-/** renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning. @param {string} text */
-export const renderPlain = (text) => el('bdi', parse(text).map(({ spans }, i) => [i > 0 && ' ',
-  spans.map((span) => {
-    const isPerson = span.kind === 'name' && span.text[0] === '@' && !isBroadcast(span.text.slice(1));
-    const shown = span.kind === 'emoji' ? renderEmoji(span.text) : isPerson ? el('bdi', { dir: 'ltr' }, '@', nameOf(span.text.slice(1))) : isolateNames(span.text);
-    return span.style & 4 ? el('s', shown) : shown;
-  })]));
+/** @param {string} text @returns {Span} */
+const plainSpan = (text) => ({ kind: 'text', text, target: '', style: 0 });
+
+/** inOneLine gives the spans of all lines. A list keeps its numbers, which may be part of a sentence. @param {string} text */
+const inOneLine = (text) => blocksOf(text).filter(({ spans }) => !isBlank(spans)).flatMap(({ kind, marker, spans, cells }, i) => [
+  plainSpan((i ? '\n' : '') + (kind === 'item' ? `${marker.trim().replace(/[-*]/, '•')} ` : '')),
+  ...cells?.flatMap((cell, j) => [plainSpan(j ? ' · ' : ''), ...cell]) ?? spans]);
+
+/** @param {Span} span */
+const isPerson = ({ kind, text }) => kind === 'name' && text[0] === '@' && !isBroadcast(text.slice(1));
+
+/** renderLine shows a short text, such as a topic, with its styles and links. @param {string} text */
+export const renderLine = (text) => text && el('bdi', inOneLine(text).map(styled));
+
+/**
+ * renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning.
+ * @param {string} text @param {number} limit in characters. It cuts what is shown, so no mark loses its other half @param {string} more stands behind a cut
+ */
+export const renderPlain = (text, limit = 200, more = '') => el('bdi', inOneLine(text).map((span) => {
+  if (limit < 0) return '';
+  const characters = [...span.text];
+  const shown = span.kind === 'emoji' ? renderEmoji(span.text) : isPerson(span) ? el('bdi', { dir: 'ltr' }, '@', nameOf(span.text.slice(1))) : isolateNames(characters.slice(0, limit).join(''));
+  limit -= characters.length;
+  return [span.style & 4 ? el('s', shown) : shown, limit < 0 && more];
+}));
+
+/** awaitEmoji waits a moment for the table of emoji, if a text needs it. @param {string} text */
+export const awaitEmoji = (text) => /:[a-z+-][\w+-]*:|:100:/.test(text) && Promise.race([loadEmoji(), sleep(1500)]);
+
+/** shownSpans have the characters that a reader sees: emoji, and people's display names. @param {string} text */
+export const shownSpans = (text) => inOneLine(text)
+  .map((span) => ({ ...span, text: (span.kind === 'emoji' && emojiOf(span.text)) || (isPerson(span) ? `@${labelOf(span.text.slice(1))}` : span.text) }));
+
+/** plainText is for places that take only a string. Struck words keep their tildes, or they would read as meant. @param {string} text */
+export const plainText = (text) => shownSpans(text).map((span) => (span.style & 4 ? `~${span.text}~` : span.text)).join('');
 
 /**
  * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left. Nor do they decide its direction.
@@ -119,14 +156,8 @@ function isolateNames(text) {
   return text.split(/((?<![a-z0-9])(?:[@#]|https?:\/\/)[a-z0-9](?:[\w./?=&#%:~-]*[\w/])?)/i).map((part, i) => (i % 2 ? el('bdi', { dir: 'ltr' }, part) : part));
 }
 
-/** renderExcerpt shows a text within a line of other words. @param {string} text */
-export const renderExcerpt = (text) => el('bdi', RIGHT_TO_LEFT.test(text) ? isolateNames(text) : text);
-
 /** fold is for finding names: it leaves out case and accents. @param {string} text */
 export const fold = (text) => text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
-
-/** beginning gives the first 200 characters of a text, and cuts none in two. @param {string} text */
-export const beginning = (text) => [...text.slice(0, 400)].slice(0, 200).join('');
 
 const lists = new Intl.ListFormat('en');
 

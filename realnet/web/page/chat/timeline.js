@@ -5,21 +5,23 @@
 /** @import { Place } from './places.js' */
 /** @import { TimelineAction } from './row.js' */
 /** @import { Range, Span } from './span.js' */
-import { confirm, el, fill, reconcile, speak, theDialog, toast } from '../lib/dom.js';
-import { hasErasure, isRoom, on, sleep, state } from '../lib/state.js';
+import { el, fill, reconcile, speak, theDialog, toast } from '../lib/dom.js';
+import { isRoom, on, sleep, state } from '../lib/state.js';
+import { isTouchScreen, watchFlicks } from '../lib/touch.js';
 import { ask } from '../net/connection.js';
-import { aboutMessage, run, runNow } from '../net/sender.js';
+import { aboutMessage, run } from '../net/sender.js';
 import { activityOf, onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached } from './cache.js';
 import { NO_CONVERSATION, findConversation, isNewsOf, keptFor, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
 import { copyLink } from './copy_link.js';
 import { hiddenMentions, markSeen } from './hidden_mentions.js';
+import { LinkedMessages } from './linked.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { goTo, keepPlace, linkToThread, placeFor } from './places.js';
 import { describeRow, isEditable, isMine, renderRow } from './row.js';
 import { emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
-import { renderPlain } from './text.js';
+import { plainText } from './text.js';
 import { View } from './view.js';
 
 const PAGE = 50;
@@ -51,6 +53,8 @@ export class Timeline {
   #restPx = 0;
   #changeTimer = 0;
   #willRender = false;
+  #isFlicked = watchFlicks(this.#scroller);
+  #linked = new LinkedMessages(() => this.#renderSoon());
 
   constructor(label = 'Messages') {
     this.#scroller.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
@@ -96,6 +100,7 @@ export class Timeline {
     const v = this.#view = new View();
     if (place !== undefined) seq = undefined;
     v.opening = { seq, place };
+    this.#linked.clear();
     fill(this.#list);
     fill(this.#beginning);
     this.#offerLatest();
@@ -266,8 +271,10 @@ export class Timeline {
     else if (from > this.#first() && this.#scroller.scrollTop < AHEAD_PX) range = { before: from };
     if (!range || !this.#scroller.clientHeight) return;
     v.loading = true;
-    const page = await this.#fetch({ ...range, limit: STEP }).finally(() => { v.loading = false; });
+    while (range.before && this.#isFlicked()) await sleep(50); // rows above the screen need a new scrollTop
+    const page = this.#view === v && await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => { v.loading = false; });
     if (this.#view !== v || !page || page.to < page.from) return;
+    if (range.before && this.#isFlicked()) return void this.#extend(); // a page that waited could miss an erasure
     if (range.after !== undefined && page.messages.length > 5) v.atEnd = false; // they would scroll by unseen
     this.#merge(page);
     this.#extend();
@@ -315,7 +322,8 @@ export class Timeline {
   #renderSoon() {
     if (this.#willRender) return;
     this.#willRender = true;
-    queueMicrotask(() => {
+    queueMicrotask(async () => {
+      while (!this.#view.atEnd && this.#isFlicked()) await sleep(50);
       this.#willRender = false;
       this.#render();
     });
@@ -328,7 +336,7 @@ export class Timeline {
     const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && !isMine(m));
     return messages.flatMap((m, i) => {
       const row = describeRow(this.#conversation, m, { previous: messages[i - 1], quoted: this.#quotedBy(m), isNew: m === firstNew, inThread: root,
-        several: this.#view.runs.has(m.seq) });
+        linked: this.#linked.of(m.body), several: this.#view.runs.has(m.seq) });
       if (m.seq !== root) return [row];
       const replies = Math.max(this.#activity().replies, messages.length - 1);
       return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
@@ -352,7 +360,7 @@ export class Timeline {
     if (!await this.#isConnected()) return;
     const [m] = threadMessages((await ask({ history: { conversation: this.#conversation.id, after: seq - 1, limit: 1 } })).thread);
     if (m?.seq === seq) v.quotes.set(seq, m);
-    if (this.#view === v) this.#render();
+    if (this.#view === v) this.#renderSoon();
   }
 
   #renderBeginning() {
@@ -374,9 +382,8 @@ export class Timeline {
     if (!m) return;
     if (action === 'markUnread') return this.#markUnread(m);
     if (action === 'copyLink') return copyLink(this.#root ? linkToThread(m.conversation, this.#root, seq) : linkTo(m.conversation, seq));
-    if (action !== 'unsend') return this.composer?.compose(action, m);
-    confirm('Take this message back?', `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
-      'Take back', () => runNow({ unsend: { in: { id: m.conversation }, seq } }, null, aboutMessage(m)));
+    if (action === 'unfold') this.#view.atEnd = false; // the reader goes on where the text was cut
+    else this.composer?.compose(action, m);
   }
 
   #lastVisible() {
@@ -504,7 +511,7 @@ export class Timeline {
       return this.#merge(v.span);
     }
     const isShown = isShownIn(this.#root, m);
-    if (live && isShown && !isMine(m) && !(this.#root && isShownIn(0, m))) speak(`${labelOf(m.name)}: ${renderPlain(summaryOf(m)).textContent}`);
+    if (live && isShown && !isMine(m) && !(this.#root && isShownIn(0, m))) speak(`${labelOf(m.name)}: ${plainText(summaryOf(m))}`);
     if (v.opening || m.seq !== v.span.to + 1) return;
     if (!isShown) v.span = { ...v.span, to: m.seq };
     else if (v.atEnd) this.#merge(spanOf(this.#root, m));
@@ -555,7 +562,7 @@ export class Timeline {
     if (this.#changeTimer) return;
     this.#changeTimer = setTimeout(() => { // the feed usually brings the message first
       this.#changeTimer = 0;
-      if (!this.#view.loading) this.#render();
+      if (!this.#view.loading) this.#renderSoon();
       this.#extend();
     }, 50);
   }

@@ -125,6 +125,15 @@ export function checkbox(label, name, properties = {}) {
   return el('label.check', el('input', { type: 'checkbox', name, ...properties }), label);
 }
 
+/** typeInto replaces a part of a field's text, at first the selected one, so that the user can undo it. @param {HTMLTextAreaElement} input @param {string} text */
+export function typeInto(input, text, start = input.selectionStart, end = input.selectionEnd) {
+  input.focus();
+  input.setSelectionRange(start, end);
+  if (text.split('\n').length < 200 && document.execCommand('insertText', false, text)) return; // it takes a layout for each line
+  input.setRangeText(text, start, end, 'end');
+  input.dispatchEvent(new Event('input', { bubbles: true }));
+}
+
 /** inputOf is the field in which an event happened. @param {Event} event */
 export const inputOf = (event) => /** @type {HTMLInputElement} */ (event.target);
 
@@ -158,6 +167,14 @@ export function dialog(title, ...content) {
   if (!theDialog().open) theDialog().showModal();
   layerOpened();
   (textFields($('dialog')).at(0) ?? $('dialog-title')).focus();
+}
+
+/** placeDialog moves a menu to its button, where the screen is wide enough. @param {DOMRect} [from] */
+export function placeDialog(from) {
+  const { offsetWidth: width, offsetHeight: height, style } = theDialog();
+  const { right = innerWidth, top = 0, bottom = 0 } = from ?? {};
+  style.setProperty('--x', `${Math.max(8, Math.min(right - width / 2, innerWidth - width - 8))}px`);
+  style.setProperty('--y', `${Math.max(8, Math.min(bottom + height + 12 < innerHeight ? bottom + 4 : top - height - 4, innerHeight - height - 8))}px`);
 }
 
 export const closeDialog = () => theDialog().close();

@@ -1,9 +1,15 @@
 // The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
 
+import { $, button, el } from '../lib/dom.js';
 import { accountKey, emit, on, position, state } from '../lib/state.js';
 import { call } from './connection.js';
 import { Refusal } from './refusals.js';
 
+const OPEN_MS = 15000;
+
+// After a time in the background, iOS may give a page no database until it loads anew. An installed page has no button for that.
+const reloadOffer = el('div.absent.storage', { role: 'alert' }, el('p', 'This browser’s storage does not work, so nothing can be sent. Your draft is kept.'),
+  button('Reload', () => location.reload()));
 const tabs = new BroadcastChannel('outbox');
 /** @typedef {Pick<Sent.Call, 'password' | 'newPassword'>} Passwords */
 /** @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>} this tab's commands, by line */
@@ -22,6 +28,7 @@ function openDatabase() {
   return new Promise((resolve, reject) => {
     const opening = indexedDB.open('parley');
     opening.onupgradeneeded = () => opening.result.createObjectStore('outbox');
+    setTimeout(reject, OPEN_MS, new Error('its database does not answer.'));
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {
       const db = opening.result;
@@ -57,15 +64,22 @@ function commit(db, change) {
 
 /**
  * transact changes the stored box, and returns once that is on the disk.
- * @template T @param {(box: Box) => T} change
+ * It tries a new connection only if the change has not run: a connection that is lost later may have stored it.
+ * @template T @param {(box: Box) => T} change @returns {Promise<{box: Box, result: T}>}
  */
-async function transact(change) {
+async function transact(change, mayRepeat = true) {
   try {
-    const done = await commit(await (database ??= openDatabase()), change);
+    const done = await commit(await (database ??= openDatabase()), (box) => {
+      mayRepeat = false;
+      return change(box);
+    });
+    reloadOffer.remove();
     emit('outbox', done.box);
     return done;
   } catch (error) {
     database = null;
+    if (mayRepeat) return transact(change, false);
+    if (!reloadOffer.isConnected) $('banner').after(reloadOffer);
     throw new Error(`This browser cannot store what you send: ${/** @type {Error | null} */ (error)?.message}`);
   }
 }
@@ -94,7 +108,9 @@ function heard(settled) {
 async function pump() {
   clearTimeout(timer);
   timer = setTimeout(pump, 5000); // should the storage fail
-  const { box, result: sent } = await transact((b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()]));
+  const done = await transact((b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()])).catch(() => null);
+  if (!done) return; // the offer to reload says so
+  const { box, result: sent } = done;
   clearTimeout(timer);
   if (state.online && Outbox.hasWork(box, session())) timer = setTimeout(pump, Outbox.wait(box, Date.now()) || 1000);
   if (box.device !== state.device) location.reload(); // another tab has signed in anew

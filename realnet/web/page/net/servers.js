@@ -29,9 +29,11 @@ export const NO_ANSWER = 'The server does not answer.';
 const REQUEST_MS = 45000;
 const SLOW_MS = 1200; // a request that takes so long makes the page check its server
 const COOKIE_MS = 8000;
+const RENEW_MS = 12 * 3600 * 1000;
 
 const home = location.origin;
 let current = { address: home, tripMs: 0 }; // the result of the last search
+let renewedAt = Date.now();
 let cookieWork = new AbortController();
 /** @type {Memory | null} what the storage did not take */
 let unstored = null;
@@ -151,6 +153,15 @@ function updateCookies() {
   return attempt();
 }
 
+// renewCookies is for a page that stays open. Safari keeps a cookie for only 7 days if it comes from another network than the page did.
+export async function renewCookies() {
+  if (!recall().device || Math.abs(Date.now() - renewedAt) < RENEW_MS) return;
+  const answer = await fetchJSON('GET', `${current.address}/api/session`, cookieWork.signal, COOKIE_MS);
+  if (!answer?.identity || answer.device !== recall().device) return;
+  renewedAt = Date.now();
+  await updateCookies();
+}
+
 /**
  * cookieSetter gets tickets from the current server. The function that it gives passes them on: see tickets.go.
  * @param {string} device @param {AbortSignal} signal
@@ -245,3 +256,5 @@ export function takeStandby(failed) {
 
 // chosenServer is the result of the last search, or the standby.
 export const chosenServer = () => current;
+
+export const knownServers = () => recall().servers;

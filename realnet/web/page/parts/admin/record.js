@@ -4,6 +4,7 @@
 import { button, el } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { fileViews } from '../../chat/on_demand.js';
 import { dateAndTime } from '../../chat/text.js';
 import { setText, showRows } from './elements.js';
 
@@ -53,7 +54,5 @@ async function download() {
     all.push(...found.actions.map(({ index, date, by, kind, text }) => ({ position: index, date_ms: date, by, kind, text })));
     ({ next } = found);
   } while (next);
-  const href = URL.createObjectURL(new Blob([JSON.stringify(all, null, 2), '\n'], { type: 'application/json' }));
-  el('a', { href, download: `${teamName()}-actions.json` }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60000);
+  await (await fileViews()).saveFile(new File([JSON.stringify(all, null, 2), '\n'], `${teamName()}-actions.json`, { type: 'application/json' }));
 }

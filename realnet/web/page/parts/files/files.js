@@ -10,6 +10,8 @@ import { kindOf } from '../../chat/attachments.js';
 import { DOWNLOAD, downloadLink, evict, isFinal, loadInto } from './source.js';
 import { pictureButton } from './viewer.js';
 
+export { saveFile } from './source.js';
+
 const PREVIEW_PX = 800; // a server's previews are no larger
 const MAX_ANIMATION = 8 << 20; // bytes of a GIF that moves in the conversation. A larger one moves in the large view
 const NO_PICTURE = 'Cannot be shown as a picture';

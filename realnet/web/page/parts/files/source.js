@@ -3,7 +3,7 @@
 // An image or a player does not say why it has failed. So the page asks for the same address itself, and reads the answer.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { el } from '../../lib/dom.js';
+import { confirm, el } from '../../lib/dom.js';
 import { on, sleep } from '../../lib/state.js';
 import { explain } from '../../net/refusals.js';
 import { chosenServer, findServer } from '../../net/servers.js';
@@ -110,6 +110,30 @@ export function loadInto(node, path, failed) {
   return node;
 }
 
+// In an installed page, iOS covers the app with a download's preview, which has no way back. Its share sheet can save files too.
+const mustShare = () => Reflect.get(navigator, 'standalone') && 'share' in navigator;
+
+/** @param {string} href @param {Received.File} f */
+async function download(href, { name, type }) {
+  if (!mustShare()) return el('a', { href, download: name }).click();
+  const blob = await fetch(href, { credentials: 'include', cache: 'no-store' }).then((answer) => (answer.ok ? answer.blob() : null)).catch(() => null);
+  if (!blob) throw new Unavailable({ code: 'E_OFFLINE' });
+  await saveFile(new File([blob], name, { type }));
+}
+
+/** saveFile gives the user a file that the page has in memory. @param {File} file */
+export async function saveFile(file) {
+  if (mustShare()) {
+    const share = () => navigator.share({ files: [file] }).catch((/** @type {Error} */ error) => {
+      if (error.name !== 'AbortError') throw new Error('This device cannot save the file from here. Open Parley in Safari, and download it there.');
+    });
+    return share().catch(() => confirm('The file is ready', el('bdi', file.name), 'Save or share', share, '.primary')); // a tap counts only for a moment
+  }
+  const href = URL.createObjectURL(file);
+  el('a', { href, download: file.name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
 /**
  * downloadLink finds a server that sends the file before the browser follows it. Otherwise a refusal would be saved, or replace the page.
  * @param {Received.File} f @param {Child[]} content
@@ -122,8 +146,7 @@ export function downloadLink(f, ...content) {
     event.preventDefault();
     if (link.ariaBusy) return;
     link.ariaBusy = 'true';
-    const href = await reach(path).finally(() => { link.ariaBusy = null; });
-    el('a', { href, download: f.name }).click();
+    await reach(path).then((url) => download(url, f)).finally(() => { link.ariaBusy = null; });
   };
   return link;
 }

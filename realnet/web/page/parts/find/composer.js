@@ -3,7 +3,10 @@
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
 import { el } from '../../lib/dom.js';
-import { byName, emojiNamed, loadEmoji } from '../../chat/emoji.js';
+import { endsInCode } from '../../chat/markup.js';
+import { picking } from '../../chat/on_demand.js';
+import { everybody } from '../../chat/people.js';
+import { fold } from '../../chat/text.js';
 import { OptionList, ROWS, complete } from './list.js';
 import { Directory, EXACT } from './names.js';
 
@@ -12,13 +15,19 @@ import { Directory, EXACT } from './names.js';
 // Input methods write the signs in full width. A colon must begin a word, or each "10:30" and "note:" would open a list.
 const BEGUN = /(?:(?<![A-Za-z0-9])[@＠]|(?<![\w&/#])[#＃]|(?<![^\s([])[:：])[\p{L}\p{M}\p{N}_.+-]{0,80}$/u;
 
+/** displayNameIn gives the end of a line if a display name begins so, as in "@Nora Qu" or "@O'Br". @param {string} line */
+function displayNameIn(line) {
+  const [begun = ''] = line.match(/(?<![A-Za-z0-9])[@＠][^@＠]{1,80}$/u) ?? [];
+  const part = fold(begun.slice(1));
+  return part && everybody().some((p) => fold(p.displayName).startsWith(part)) ? begun : '';
+}
+
 /** begunIn gives the name that ends at the caret. There is none in code or in a link. @param {HTMLTextAreaElement} input @returns {Begun | null} */
 function begunIn({ value, selectionStart, selectionEnd }) {
-  const fences = value.slice(0, selectionEnd).split('```');
-  const line = fences.at(-1)?.split('\n').at(-1) ?? '';
-  const [begun] = line.slice(-200).match(BEGUN) ?? [];
-  const isCode = fences.length % 2 === 0 || line.split('`').length % 2 === 0;
-  if (!begun || selectionStart !== selectionEnd || isCode || /:\/\/|\bwww\./i.test(line.split(/\s/).at(-1) ?? '')) return null;
+  const before = value.slice(0, selectionEnd);
+  const line = before.split(/```|\n/).at(-1) ?? '';
+  const begun = line.slice(-200).match(BEGUN)?.[0] ?? displayNameIn(line.slice(-200));
+  if (!begun || selectionStart !== selectionEnd || endsInCode(before) || /:\/\/|\bwww\./i.test(line.split(/\s/).at(-1) ?? '')) return null;
   return { sign: begun[0].normalize('NFKC'), part: begun.slice(1), start: selectionEnd - begun.length };
 }
 
@@ -101,6 +110,7 @@ export class Suggestions {
   #take(option) {
     const begun = begunIn(this.#input);
     if (option && begun) complete(this.#input, begun.start, option.text, this.#isComposing);
+    if (option) this.close(); // "@nora " also begins a display name
     return Boolean(option && begun);
   }
 
@@ -124,7 +134,7 @@ export class Suggestions {
     const exact = names.find((n) => n.fit === EXACT);
     const shown = names.filter((n, i) => n === exact || i < (exact && names.indexOf(exact) >= ROWS ? ROWS - 1 : ROWS));
     const options = shown.map((n) => ({ ...n, href: undefined, unread: 0 }));
-    const likely = /^\d+$/.test(begun.part) ? undefined : options.find((o) => !o.weak); // so that Enter sends "fixed in #2"
+    const likely = /^\d+$| $/.test(begun.part) ? undefined : options.find((o) => !o.weak); // so that Enter sends "fixed in #2" and "thanks @nora "
     this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : likely);
   }
 
@@ -137,7 +147,7 @@ export class Suggestions {
       if (this.#findingEmoji !== finding) return;
       this.#findingEmoji = null;
       const options = found.map((e) => ({ text: `:${e.name}:`, label: `:${e.name}:`, icon: () => el('span.picture', e.emoji) }));
-      this.#show('Emoji', options, name.length > 1 && found[0]?.name.startsWith(name) ? options[0] : undefined);
+      this.#show('Emoji', options, name.length > 1 && found.some((e) => e.name.startsWith(name)) ? options[0] : undefined);
     });
   }
 
@@ -156,11 +166,8 @@ export class Suggestions {
 
 const usualEmoji = async () => (await Promise.all(['+1', 'smile', 'joy', 'heart', 'tada', 'eyes', 'pray', 'white_check_mark'].map((name) => findEmoji(name, 1)))).flat();
 
-/** findEmoji gives each emoji once. Names that begin with part come first, and short ones. @param {string} part */
-async function findEmoji(part, limit = 8) {
-  await loadEmoji();
-  const rank = (/** @type {string} */ name) => name.length + (name.startsWith(part) ? 0 : 100);
-  const names = [...byName.keys()].filter((name) => name.includes(part)).sort((a, b) => rank(a) - rank(b));
-  const seen = new Set();
-  return names.map((name) => ({ name, emoji: emojiNamed(name) })).filter(({ emoji }) => !seen.has(emoji) && seen.add(emoji)).slice(0, limit);
+/** findEmoji searches as the picker does. Without a connection it may find none. @param {string} part @param {number} limit */
+async function findEmoji(part, limit) {
+  const found = await picking().then((picker) => picker.loadCategories().then(() => picker.search(part, 0))).catch(() => []);
+  return found.slice(0, limit).map(({ emoji, names }) => ({ emoji, name: names.find((name) => name.startsWith(part)) ?? names[0] }));
 }

@@ -12,6 +12,7 @@ import { fetchAgain } from '../../chat/drafts.js';
 import { titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
+import { awaitEmoji, inStyle, shownSpans } from '../../chat/text.js';
 
 const SNIPPET = 240; // characters
 const MATCHES_MS = 1500; // so long hits wait for their highlights
@@ -86,11 +87,12 @@ async function load(query) {
   const { found, index } = await askNow({ search: query });
   if (query.from || query.since || query.until) needFilters(); // another server may have answered
   const before = erasures;
-  const texts = found.hits.map((hit) => hit.message?.body ?? '');
-  const matches = await Promise.race([findMatches(query.words ?? '', texts), sleep(MATCHES_MS)]) ?? [];
+  await awaitEmoji(found.hits.map((hit) => hit.message?.body).join());
+  const shown = found.hits.map((hit) => asShown(hit.message ?? { body: '' }));
+  const matches = await Promise.race([findMatches(query.words ?? '', shown.map(({ text, names }) => withFiles(text, names))), sleep(MATCHES_MS)]) ?? [];
   if (newest !== query) return;
   if (erasures !== before) return load(query);
-  hits.append(...found.hits.map((hit, i) => renderHit(hit, matches[i] ?? [])));
+  hits.append(...found.hits.map((hit, i) => renderHit(hit, shown[i], matches[i] ?? [])));
   fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : `No ${found.next ? 'recent ' : ''}message matches.`,
     found.indexed < index && ' The index is catching up; newer messages may be missing.');
   fill(more, found.next && button('Older messages', () => load({ ...query, before: found.next })));
@@ -110,7 +112,7 @@ hits.onclick = (event) => { followed = /** @type {Element} */ (event.target).clo
 /** @param {Received.Message} m */
 function showEdited(m) {
   const link = hits.querySelector(`a[href="${linkToMessage(m)}"]`);
-  if (link) fill(link, link.firstChild, m.body ? renderFound(m, []) : el('bdi', whyNoText(m)));
+  if (link) fill(link, link.firstChild, m.body ? renderFound(asShown(m), []) : el('bdi', whyNoText(m)));
 }
 
 // recheckHits is for edits of which no event has told: the page was offline, or the user has not joined the room.
@@ -152,30 +154,41 @@ async function findMatches(words, texts) {
   }
 }
 
-/** @param {Received.Hit} hit @param {[number, number][]} matches */
-function renderHit(hit, matches) {
+/** asShown is a message without its marks, in which the matches are sought. @param {import('../../chat/attachments.js').Text} m */
+function asShown(m) {
+  const spans = shownSpans(textOf(m)).map((span) => ({ ...span, text: span.text.replace(/[\p{Bidi_C}\u2029]/gu, '') }));
+  return { spans, text: spans.map((span) => span.text).join(''), names: filesOf(m).map((f) => f.name) };
+}
+
+/** @param {Received.Hit} hit @param {ReturnType<typeof asShown>} shown @param {[number, number][]} matches */
+function renderHit(hit, shown, matches) {
   const m = hit.message;
   if (!m) return '';
-  const row = el('li', el('a.stack', { href: linkToMessage(m) }, renderOrigin(hit, m), renderFound(m, matches)));
+  const row = el('li', el('a.stack', { href: linkToMessage(m) }, renderOrigin(hit, m), renderFound(shown, matches)));
   messages.set(row, { ...m, body: '', files: [] });
   return row;
 }
 
-/** renderFound shows a part of the text, and the names of the files. @param {Received.Message} m @param {[number, number][]} matches in its body */
-function renderFound(m, matches) {
-  const text = textOf(m);
+/** renderFound shows a part of the text, and the names of the files. @param {ReturnType<typeof asShown>} shown @param {[number, number][]} matches */
+function renderFound({ spans, text, names }, matches) {
   /** @param {number} at */
   const betweenCharacters = (at) => ((text.codePointAt(at - 1) ?? 0) > 0xffff ? at + 1 : at);
   const first = matches.find(([start]) => start < text.length)?.[0] ?? 0;
   const from = betweenCharacters(text.length > SNIPPET ? Math.max(0, first - SNIPPET / 4) : 0);
   const to = Math.min(betweenCharacters(from + SNIPPET), text.length);
   let line = text ? text.length + 1 : 0; // where the next file's line begins in the body
-  const names = filesOf(m).map(({ name }) => {
+  const clips = names.map((name) => {
     const at = line + '[file: '.length;
     line += withFiles('', [name]).length + 1;
     return renderClip(marked(name, at, matches));
   });
-  return [text && el('bdi', from && '…', marked(text.slice(from, to), from, matches), text.length > to && '…'), names.length > 0 && el('span', names)];
+  let end = 0;
+  const snippet = spans.map((span) => {
+    const start = Math.max(from, end);
+    end += span.text.length;
+    return start < Math.min(end, to) && marked(text.slice(start, Math.min(end, to)), start, matches).map((part) => part && inStyle(span.style, part));
+  });
+  return [text && el('bdi', from && '…', snippet, text.length > to && '…'), names.length > 0 && el('span', clips)];
 }
 
 /** marked highlights the matches within a part of a body. @param {string} part @param {number} at where it begins @param {[number, number][]} matches */

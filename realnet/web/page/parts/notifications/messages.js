@@ -11,7 +11,7 @@ import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
 import { panes } from '../../chat/routes.js';
 import { isShownIn, rootOf } from '../../chat/span.js';
-import { broadcastIn, mentions } from '../../chat/text.js';
+import { awaitEmoji, broadcastIn, mentions, plainText } from '../../chat/text.js';
 import { isSilent, onSettings, settings, whenFresh } from './account.js';
 import { hasWebPush, isOn } from './device.js';
 import { show, threadActivity } from './shown.js';
@@ -59,6 +59,7 @@ async function worthTelling(c, messages) {
   const personal = [...await mentioning(doubtful), ...await followed(doubtful)];
   const wanted = fresh.filter((m) => !doubtful.includes(m) || personal.includes(m));
   const blocked = wanted.length > 0 && isShared(c) ? (await ask({ listBlocked: {} })).page.names : []; // their direct messages do not arrive
+  await awaitEmoji(wanted.at(-1)?.body ?? '');
   return wanted.filter((m) => !blocked.includes(m.name));
 }
 
@@ -88,7 +89,7 @@ const notify = (...values) => show(...values).catch(() => {});
 const subjectOf = (m) => ({ conversation: m.conversation, seq: m.seq, root: m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0 });
 
 /** @param {Message} m */
-const textOf = (m) => (settings().hideText ? 'New message' : summaryOf(m));
+const textOf = (m) => (settings().hideText ? 'New message' : plainText(summaryOf(m)));
 
 /** @param {Message} m @param {string} room or group */
 function showMessage(m, room) {

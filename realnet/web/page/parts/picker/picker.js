@@ -1,11 +1,14 @@
 // The dialog in which the user picks an emoji. It stands beside its button, and is a sheet on phones.
 
 /** @import { Category, Entry } from './table.js' */
-import { button, clearErrors, closeDialog, dialog, el, fill, showError, theDialog } from '../../lib/dom.js';
+import { button, clearErrors, closeDialog, dialog, el, fill, placeDialog, showError } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { store, stored } from '../../lib/state.js';
+import { isTouchScreen } from '../../lib/touch.js';
 import { recentEmoji } from '../../chat/activity.js';
 import { entryOf, loadCategories, search, withTone } from './table.js';
+
+export { loadCategories, search };
 
 const COLUMNS = 8; // as in picker.css
 const MAX_FOUND = 200;
@@ -14,16 +17,13 @@ const TONES = ['Default', 'Light', 'Medium light', 'Medium', 'Medium dark', 'Dar
 const tone = () => Number(stored('skin tone'));
 
 /** @param {DOMRect | undefined} from the button that opens it @param {(emoji: string) => unknown} take */
-export function showPicker(from, take) {
+export function showPicker(from, take, title = 'Add a reaction') {
   const picker = new Picker((emoji) => {
     closeDialog();
     take(emoji);
   });
-  dialog('Add a reaction', picker.element);
-  const { offsetWidth: width, offsetHeight: height, style } = theDialog();
-  const { right = innerWidth, top = 0, bottom = 0 } = from ?? {};
-  style.setProperty('--x', `${Math.max(8, Math.min(right - width / 2, innerWidth - width - 8))}px`);
-  style.setProperty('--y', `${Math.max(8, Math.min(bottom + height + 12 < innerHeight ? bottom + 4 : top - height - 4, innerHeight - height - 8))}px`);
+  dialog(title, picker.element);
+  placeDialog(from);
   picker.start();
 }
 
@@ -63,7 +63,7 @@ class Picker {
   }
 
   start() {
-    if (!matchMedia('(pointer: coarse)').matches) this.#input.focus(); // a keyboard would cover the emoji
+    if (!isTouchScreen()) this.#input.focus(); // a keyboard would cover the emoji
     this.#render();
     this.#load();
   }

@@ -2,6 +2,8 @@
 //
 // The server's table has names alone. The order is Unicode's, which browsers know as the collation "emoji". In it each category is one run.
 
+import { sleep } from '../../lib/state.js';
+import { recentEmoji } from '../../chat/activity.js';
 import { byName, loadEmoji } from '../../chat/emoji.js';
 
 /** @typedef {{emoji: string, names: string[]}} Entry the shortest name first */
@@ -20,10 +22,23 @@ const PICTURE = /^[^\s\p{L}]*[\p{Extended_Pictographic}\p{Regional_Indicator}][^
 /** @type {Category[]} */
 let categories = [];
 
+/** @type {Map<string, string[]>} by bare emoji */
+let keywords = new Map();
+
+// loadKeywords never fails: without keywords the search goes by names, and the next one tries again.
+async function loadKeywords() {
+  const text = await fetch('/emoji-keywords.txt').then((answer) => (answer.ok ? answer.text() : '')).catch(() => '');
+  if (text) keywords = new Map(text.split(/\r?\n/).map((line) => line.split(' ')).map(([emoji, ...words]) => [emoji, words]));
+  else loading = null;
+}
+
+/** @type {Promise<void> | null} */
+let loading = null;
+
 // loadCategories throws if the table cannot be fetched.
 export async function loadCategories() {
+  await Promise.all([loadEmoji(), loading ??= Promise.race([loadKeywords(), sleep(3000)])]);
   if (categories.length > 0) return categories;
-  await loadEmoji();
   const entries = [...allEmoji()].filter(([emoji]) => !PARTS.test(emoji)).map(([emoji, names]) => ({ emoji, names: names.sort((a, b) => a.length - b.length) }));
   if (entries.length === 0) throw new Error('The list of emoji cannot be loaded without a connection.');
   const collator = new Intl.Collator('en-u-co-emoji');
@@ -54,15 +69,26 @@ export function entryOf(emoji) {
   return { emoji, names: categories.flatMap((c) => c.entries).find((e) => e.emoji[0] === key[0] && bare(e.emoji) === key)?.names ?? [] };
 }
 
-/** search finds the emoji whose names have all words, the best first. An emoji that is typed finds itself. @param {string} typed @param {number} tone */
+/** search finds the emoji whose names and keywords have all words, the best first. An emoji that is typed finds itself. @param {string} typed @param {number} tone */
 export function search(typed, tone) {
   if (PICTURE.test(typed)) return [entryOf(typed)];
   const words = typed.normalize('NFKC').toLowerCase().split(/[\s:_]+/).filter(Boolean);
   const whole = words.join('_');
-  /** @param {string} name */
-  const rank = (name) => (name === whole ? 0 : name.length + (name.startsWith(whole) ? 0 : name.includes(`_${whole}`) ? 100 : 200));
-  return categories.flatMap((c) => c.entries).filter(({ names }) => words.every((word) => names.some((name) => name.includes(word))))
-    .map((entry) => ({ ...entry, emoji: withTone(entry.emoji, tone), rank: Math.min(...entry.names.map(rank)) })).sort((a, b) => a.rank - b.rank);
+  const usual = recentEmoji().map(bare);
+
+  /** Whole words come before parts of words. Among them the usual emoji lead, and then Unicode's order, which begins with faces. @param {Entry} entry */
+  function rank({ emoji, names }) {
+    const known = [...names.flatMap((name) => name.split(/[_-]/)), ...keywords.get(bare(emoji)) ?? []];
+    if (names.includes(whole)) return 0;
+    if (whole.length > 2 && words.every((word) => known.includes(word))) return usual.includes(bare(emoji)) ? 1 : 2;
+    if (words.every((word) => names.some((name) => name.includes(word)))) {
+      return Math.min(...names.map((name) => name.length + (name.startsWith(whole) ? 2 : name.includes(`_${whole}`) ? 100 : 300)));
+    }
+    return words.every((word) => known.some((other) => other.startsWith(word))) ? 200 : Infinity;
+  }
+
+  return categories.flatMap((c) => c.entries).map((entry) => ({ ...entry, rank: rank(entry) })).filter((entry) => entry.rank < Infinity)
+    .sort((a, b) => a.rank - b.rank).map((entry) => ({ ...entry, emoji: withTone(entry.emoji, tone) }));
 }
 
 // allEmoji gives the names of each emoji. It is empty until the table has arrived.

@@ -13,7 +13,7 @@ import { pendingInThread } from '../../chat/pending.js';
 import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { rootOf } from '../../chat/span.js';
-import { beginning, renderPlain } from '../../chat/text.js';
+import { renderPlain } from '../../chat/text.js';
 import { Timeline } from '../../chat/timeline.js';
 
 export class ThreadPane {
@@ -86,7 +86,7 @@ export class ThreadPane {
     noteRoot(m);
     fill(this.#title, 'Thread ', el('span', titleOf(c)));
     // In a long thread the root is out of sight, and this line leads to it.
-    const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), beginning(summaryOf(m)) || whyNoText(m)]] : [];
+    const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), summaryOf(m) || whyNoText(m)]] : [];
     reconcile(this.#subject, subject, String, ([href, name, text]) => el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)));
     const label = this.#isFollowing() ? 'Unfollow' : 'Follow';
     if (this.#follow.textContent !== label) fill(this.#follow, label);

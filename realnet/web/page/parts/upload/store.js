@@ -34,7 +34,7 @@ function openDatabase() {
 }
 
 /** @template T @param {keyof Tables} table @param {IDBTransactionMode} mode @param {(rows: IDBObjectStore) => IDBRequest<T>} use @returns {Promise<T>} */
-async function transact(table, mode, use) {
+async function transact(table, mode, use, mayRepeat = true) {
   try {
     const transaction = (await (database ??= openDatabase())).transaction(table, mode);
     const request = use(transaction.objectStore(table));
@@ -45,6 +45,7 @@ async function transact(table, mode, use) {
   } catch (error) {
     database?.then((db) => db.close(), () => {});
     database = null;
+    if (mayRepeat) return transact(table, mode, use, false); // iOS ends connections in the background, without an event
     throw error;
   }
 }

@@ -1,0 +1,187 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp/kb"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+func (p *tab) hasDraft(text string) {
+	p.t.Helper()
+	p.until("await ((draft) => draft === $[0] || Promise.reject(new Error('the draft is ' + draft)))(all('#text')[0].value)", text)
+}
+
+// withCtrl gives the text field a key with Ctrl, as soon as the page takes it.
+func (p *tab) withCtrl(key, code string, shift bool) {
+	p.t.Helper()
+	p.until("!all('#text')[0].dispatchEvent(new KeyboardEvent('keydown', {key: $[0], code: $[1], shiftKey: $[2], ctrlKey: true, bubbles: true, cancelable: true}))", key, code, shift)
+}
+
+func (p *tab) pasteText(plain, html string) {
+	p.t.Helper()
+	p.until(`((clipboardData) => (clipboardData.setData('text/plain', $[0]), clipboardData.setData('text/html', $[1]),
+		!all('#text')[0].dispatchEvent(new ClipboardEvent('paste', {clipboardData, bubbles: true, cancelable: true}))))(new DataTransfer())`, plain, html)
+}
+
+// lookInChromium is look for a test that also runs in other browsers.
+func (p *tab) lookInChromium(scene string) {
+	p.t.Helper()
+	if p.ctx != nil {
+		p.look(scene)
+	}
+}
+
+// Keys, pasting and the emoji button write what the user means. Code, an empty edit and a long text each have their own answer to Enter.
+func TestWriting(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "webkit")
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	ada.write("#text", "one two")
+	ada.withCtrl("b", "KeyB", false)
+	ada.hasDraft("one *two*")
+	ada.withCtrl("и", "KeyB", false)
+	ada.hasDraft("one two")
+	ada.pasteText("https://a.example", "")
+	ada.withCtrl("*", "Digit8", true)
+	ada.pasteText("see this", `see <a href="https://b.example">this</a>`)
+	ada.hasDraft("- one [two](https://a.example)see [this](https://b.example)")
+	ada.withCtrl("/", "Slash", false)
+	ada.sees(".help", "Code block")
+	ada.lookInChromium("help")
+	ada.click("Close")
+
+	ada.write("#text", "so ")
+	for _, word := range []string{"thanks", "love", "happy"} {
+		ada.click("Insert an emoji")
+		ada.write(".picker input", word)
+		ada.keys("\r")
+		ada.seesNo(".picker")
+	}
+	ada.hasDraft("so 🙏❤️😂")
+
+	ada.say("```")
+	ada.keys("x\r")
+	ada.hasDraft("```\nx\n")
+	ada.lookInChromium("code-block")
+	ada.keys("```\r")
+	ada.shows("x")
+	ada.act("x", "Edit")
+	ada.say(" ")
+	ada.click("Take back")
+	ada.sees(".notice", "taken back")
+	ada.seesNo("#context *")
+
+	ada.until("all('.attach').length")
+	long := strings.Repeat("a long text ", 6000)
+	ada.say(long)
+	ada.click("Cancel")
+	ada.hasDraft(long)
+	ada.clicks("Send", "Attach as a file")
+	ada.hasDraft("")
+	ada.click("Send")
+	ada.until("await (await fetch(all('.files a')[0].href)).text() === $[0]", long)
+}
+
+// A mention reaches the person whom the writer names, or the writer is told. Only names that lead somewhere are marked.
+func TestWriterKnowsWhoReads(t *testing.T) {
+	tier.Slow(t)
+	tier.Again(t, "webkit")
+	c := startCluster(t, 1)
+	nora := c.named("nora", "Nora Vik")
+	c.named("nq", "Nora Quist")
+	c.named("eve", "nora please")
+	c.named("asa", "Åsa")
+	nora.createRoom("#ops")
+	ada := open(t, c.url).signUp("ada")
+	ada.write("#text", "@Nora Qu")
+	ada.offers("*Nora Quist")
+	ada.keys("\t")
+	ada.hasDraft("@nq ")
+	const marked = "[...all('.body').at(-1).querySelectorAll('.named')].map((a) => a.dataset.name).join() === $[0]"
+	ada.say("@Nora Quist, @Åsa `@Nora Vik` @all #ff8800 #ops!")
+	ada.until(marked, "@nq,@asa,#ops")
+	ada.sees("code", "@Nora Vik")
+	ada.sees("#toast", "write @channel")
+	ada.say("@nora please sign")
+	ada.sees("h2", "Whom do you mean?")
+	ada.click("@nora")
+	ada.sees(".body", "@Nora Vik please sign")
+
+	ada.say("/remind me")
+	ada.click("Cancel")
+	ada.hasDraft("/remind me")
+	ada.clicks("Send", "Send as text")
+	ada.act("/remind me", "Edit")
+	ada.say("/remind @nq!")
+	ada.sees("#toast", "An edit notifies nobody")
+	ada.visit("#/to/nora")
+	ada.sees("#title", "Nora Vik")
+	ada.say("/usr/bin is full, @nq!")
+	ada.sees("#toast", "Nora Quist cannot read this")
+}
+
+// Tables and headings are drawn, long texts fold, and a text looks the same in a quote and in a search.
+func TestReading(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "webkit")
+	ada, bob := withSecret(t, startCluster(t, 1))
+	bob.say("#secret", strings.Repeat("a line of the log\n", 60)+"the end")
+	ada.until("all('.folded')[0].offsetHeight < 300")
+	ada.click("Show more")
+	ada.until("all('.body')[0].offsetHeight > 1000 && " + twoFrames)
+	ada.is("all('.body')[0].getBoundingClientRect().top > 0")
+	ada.click("Show less")
+	bob.say("#secret", "## Release plan\n| Step | Owner | Environment | Prerequisites | Minutes |\n|---|---|---|---|--:|\n| *Migrate* | @bob | `staging` | <b>none</b> | 4 |\nAsk ops@a.example.")
+	ada.until("texts('.body :is(h3, td)').map((t) => t.trim()).join() === 'Release plan,Migrate,@bob,staging,<b>none</b>,4'")
+	ada.sees("a[href='mailto:ops@a.example']", "ops@a.example")
+	bob.say("#secret", "*shipped* today :tada:")
+	ada.act("shipped today 🎉", "Quote")
+	ada.sees("#context", "shipped today 🎉")
+	ada.until("all('article').at(-1).focus(), all('article:focus .actions button').length === 5")
+	ada.lookInChromium("reading")
+	ada.search("shipped", "shipped today 🎉")
+	ada.sees(".hits mark", "shipped")
+}
+
+// A link to a message shows its quote only while the reader may read it, and opens in place. The menu of actions works with keys.
+func TestLinksToMessages(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada, bob := withSecret(t, c)
+	first, second, note := bob.say("#secret", "the *plan*"), bob.say("#secret", "a slip"), bob.say("bob", "a note")
+	links := ""
+	for _, m := range []chat.Result{note, first, second} {
+		links += fmt.Sprintf("%s/#/c/%d/%d\n", c.url, m.Conversation, m.Seq)
+	}
+	bob.say("#general", links+"https://a.example/#/c/1/1")
+	ada.openConversation("#general")
+	const quotes = "texts('.linked > bdi').join() === $[0]"
+	ada.until(quotes, "the plan,a slip")
+	ada.is("all('.body a').map((a) => a.target).join() === ',,,_blank'")
+	ada.until("all('.body a')[1].click(), true")
+	ada.sees("article:focus", "the plan")
+	ada.openConversation("#general")
+	ada.until(quotes, "the plan,a slip")
+	ada.look("linked")
+
+	ada.until("all('article').at(-1).focus(), true")
+	ada.tabTo("More actions")
+	ada.keys("\r" + kb.ArrowDown)
+	ada.sees("button:focus", "Quote")
+	ada.look("menu")
+	ada.keys(kb.Escape)
+	ada.until("document.activeElement.closest('article')")
+
+	bob.do(chat.Edit{In: secret, Seq: first.Seq, Body: "another plan"})
+	bob.do(chat.Unsend{In: secret, Seq: second.Seq})
+	ada.until(quotes, "another plan,This message was taken back.")
+	bob.do(chat.ChangeRoom{Op: chat.RemoveMember, Room: secret, User: "ada"})
+	ada.until(quotes, "")
+}

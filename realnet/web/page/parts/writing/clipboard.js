@@ -1,0 +1,114 @@
+// Turns what another program has copied into the marks of a message. The content policy lets no string become elements, not even in a
+// DOMParser. So this file reads the tags itself, and its result is only ever text in a field.
+
+/** @typedef {{tag: string, marks: string, href: string, code: boolean, spaces: boolean, skip: boolean, cell: boolean, quote: boolean, list?: {depth: number, next: number}}} Context what holds within an element */
+/** @typedef {{text: string, marks?: string, href?: string, code?: boolean}} Run without marks, it stands for a tag */
+
+const MAX_HTML = 4e6; // characters
+const MAX_DEPTH = 200;
+const TOKENS = /<!--[^]*?(?:-->|$)|<(\/?)([a-z!?][^\s/>]*)((?:"[^"]*"?|[^">]+)*)>?|[^<]+|</gi;
+/** @type {Record<string, string | undefined>} */
+const ENTITIES = { '&amp;': '&', '&lt;': '<', '&gt;': '>', '&quot;': '"', '&apos;': "'", '&nbsp;': ' ' };
+
+/** @param {string} text */
+const decode = (text) => text.replace(/&(?:#(\d{1,6}|x[\da-f]{1,5})|\w+);/gi, (all, code) => (code ? String.fromCodePoint(Number(`0${code}`)) : ENTITIES[all] ?? all));
+
+/** @param {string} attributes @param {string} name */
+const attribute = (attributes, name) => decode(attributes.match(`\\s(?:${name}|${name.toUpperCase()})=(?:"([^"]*)|'([^']*)|(\\S*))`)?.slice(1).join('') ?? '');
+
+/** labelled writes a link with a text. @param {string} text @param {string} url */
+export const labelled = (text, url) => `[${text.replaceAll('[', '(').replaceAll(']', ')')}](${url.replace(/[ ()<>"`]/g, (c) => `%${c.charCodeAt(0).toString(16)}`)})`;
+
+/** @param {Context} outer @param {string} tag @param {string} attributes @returns {Context} */
+function enter(outer, tag, attributes) {
+  const looks = `<${tag}>${attribute(attributes, 'style')}`;
+  const href = tag === 'a' ? attribute(attributes, 'href').trim() : outer.href;
+  const marks = Object.entries({ '*': /^<(b|strong)>(?!.*weight: ?normal)|^<span>.*font-weight: ?(bold|[6-9])/, _: /^<(i|em)>|font-style: ?italic/, '~': /^<(s|del|strike)>|line-through/ });
+  return {
+    tag, href: /^(https?:\/\/|mailto:).{1,2000}$/i.test(href) ? href : '',
+    marks: marks.map(([mark, has]) => (outer.marks.includes(mark) || has.test(looks) ? mark : '')).join(''),
+    code: outer.code || /^<(pre|code)>|monospace/.test(looks),
+    spaces: outer.spaces || /^<pre>|white-space: ?pre/.test(looks),
+    skip: outer.skip || /^<(style|script|title|xml)>|display: ?none/.test(looks),
+    cell: outer.cell || /^t[dh]$/.test(tag),
+    quote: outer.quote || tag === 'blockquote',
+    list: /^[ou]l$/.test(tag) ? { depth: (outer.list?.depth ?? -1) + 1, next: tag === 'ol' ? Number(attribute(attributes, 'start')) || 1 : NaN } : outer.list,
+  };
+}
+
+/** runsOf gives the pieces of text that each have one look. @param {string} html @param {boolean} hasTable otherwise tables are only layout */
+function runsOf(html, hasTable) {
+  /** @type {Run[]} */
+  const runs = [];
+  /** @type {Context[]} */
+  const open = [{ tag: '', marks: '', href: '', code: false, spaces: false, skip: false, cell: false, quote: false }];
+  let [gap, marker, rows, columns] = ['', '', 0, 0]; // gap and marker wait for the next text
+
+  /** @param {string} text @param {Context} context */
+  function write(text, { marks, href, code, spaces, skip, cell, quote }) {
+    if (skip || (!text.trim() && (gap || runs.at(-1)?.marks === undefined))) return;
+    if (!spaces || (cell && hasTable)) text = (gap ? text.trimStart() : text).replace(/\s+/g, ' ');
+    if (cell && hasTable) text = text.replaceAll('|', '\\|');
+    if (gap) runs.push({ text: cell && hasTable ? ' ' : gap + (quote ? '> ' : '') + marker });
+    gap = marker = '';
+    const last = runs.at(-1);
+    if (last?.href === href && last.code === code && (code || href || last.marks === marks)) last.text += text;
+    else runs.push({ text, marks, href, code });
+  }
+
+  for (const [token, closes, name, attributes] of html.matchAll(TOKENS)) {
+    const [tag, context] = [name?.toLowerCase(), open[open.length - 1]];
+    const { list } = context;
+    if (!tag && !token.startsWith('<!--')) write(decode(token), context);
+    if (!tag) continue;
+    if (tag === 'img') write(attribute(attributes, 'alt').match(/^(:[\w+-]+:|[^ -~]+)$/)?.[0] ?? '', context); // an emoji
+    if (tag === 'br' && context.code) write('\n', { ...context, spaces: true });
+    else if (tag === 'br' || tag === 'table') gap += '\n';
+    else if (/^(p|div|li|[ou]l|h\d|tr|td|d[dt]|pre|blockquote)$/.test(tag)) gap ||= '\n';
+    if (tag === 'li' && !closes) marker = '    '.repeat(list?.depth ?? 0) + (list?.next ? `${list.next++}. ` : '- ');
+    if (/^h[1-6]$/.test(tag) && !closes) marker = `${'#'.repeat(Number(tag[1]))} `;
+    if (hasTable && /^t([dhr]|able)$/.test(tag)) {
+      if (tag === 'table') rows = columns = 0;
+      else if (tag === 'tr') runs.push({ text: !closes ? '\n|' : rows++ ? '' : `\n|${' --- |'.repeat(columns)}` });
+      else if (closes) runs.push({ text: ' |' });
+      else [columns, gap] = [columns + 1, '\n'];
+    }
+    const depth = closes ? open.findLastIndex((o) => o.tag === tag) : 0;
+    if (depth > 0) open.length = depth;
+    if (!closes && open.length < MAX_DEPTH && !/^(br|img|meta|link|hr|col|input|wbr|\W.*)$/.test(tag)) open.push(enter(context, tag, attributes));
+  }
+  return runs;
+}
+
+/** withMarks leaves out a style that begins or ends within a word, where its marks would show. @param {Run} run @param {number} i @param {Run[]} runs */
+function withMarks({ text, marks = '', href, code }, i, runs) {
+  const words = text.trim();
+  if (!words || (!marks && !href && !code)) return text;
+  if (code && words.includes('\n')) return `\`\`\`\n${text.trimEnd()}\n\`\`\``;
+  const [before, after] = [text.slice(0, text.length - text.trimStart().length), text.slice(text.trimEnd().length)];
+  const isLink = href && ![words, `${words}/`, `mailto:${words}`].includes(href) && !(/^[@#]/.test(words) && href.includes('/#/to/'));
+  const inner = isLink ? labelled(words.replaceAll('\n', ' '), href) : code && !words.includes('`') ? `\`${words}\`` : words;
+  const fits = !inner.includes('\n') && /^[\s(["']?$/.test((before || runs[i - 1]?.text || '').slice(-1)) && /^($|[\s).,;:!?"'-])/.test(after || runs[i + 1]?.text || '');
+  return before + (fits ? marks + inner + [...marks].reverse().join('') : inner) + after;
+}
+
+/** hasLettersOf says whether text has all letters of plain, in their order. @param {string} text @param {string} plain */
+function hasLettersOf(text, plain) {
+  const lower = text.toLowerCase();
+  let at = 0;
+  return (plain.toLowerCase().match(/\p{L}/gu) ?? []).every((letter) => (at = lower.indexOf(letter, at) + 1));
+}
+
+/** pastedText gives plain itself unless html says more. If the two disagree, plain wins, and gets the addresses. @param {string} plain @param {string} html */
+export function pastedText(plain, html) {
+  if (html.length > MAX_HTML || /^\s*https?:\S+\s*$/.test(plain)) return plain;
+  const lines = plain.trim().split('\n');
+  const runs = runsOf(html, lines.filter((line) => line.includes('\t')).length > 1);
+  const written = runs.filter((run) => run.marks !== undefined && run.text.trim());
+  if (written.length === 0 || (lines.length === 1 && written.length === 1 && !written[0].href)) return plain;
+  if (written.every((run) => run.code && !run.href)) return lines.length > 1 && !plain.includes('```') ? `\`\`\`\n${plain.trimEnd()}\n\`\`\`` : plain;
+  if (runs.every((run) => (run.marks === undefined ? !run.text.trim() : !run.marks && !run.href && !run.code))) return plain;
+  const text = runs.map(withMarks).join('').replace(/^· +/gm, '- ').trim();
+  const hasEntities = /&\w+;/.test(text) && !/&\w+;/.test(plain);
+  return hasLettersOf(text, plain) && !hasEntities ? text : [plain, ...new Set(written.flatMap((run) => run.href || []))].join('\n');
+}

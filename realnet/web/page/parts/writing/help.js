@@ -1,0 +1,46 @@
+// The sheet of help: formatting and keys.
+
+import { dialog, el } from '../../lib/dom.js';
+
+export const isApple = /Mac|iP/.test(navigator.platform);
+
+const FORMATTING = [
+  ['Bold', '*text*', 'Ctrl+B'],
+  ['Italic', '_text_', 'Ctrl+I'],
+  ['Struck', '~text~', 'Ctrl+Shift+X'],
+  ['Code', '`text`', 'Ctrl+E'],
+  ['Code block', '```text```', 'Ctrl+Alt+Shift+C'],
+  ['Link', '[text](https://…)', 'Ctrl+Shift+U'],
+  ['Numbered list', '1. text', 'Ctrl+Shift+7'],
+  ['List', '- text', 'Ctrl+Shift+8'],
+  ['Quote', '> text', 'Ctrl+Shift+9'],
+  ['Heading', '# text'],
+  ['Table', 'a | b\n--|--\n1 | 2'],
+  ['Mention', '@name @here @channel'],
+  ['Room, emoji', '#room :tada:'],
+];
+
+const KEYS = [
+  ['Begin a new line', 'Shift+Enter'],
+  ['Send from a code block', 'Ctrl+Enter'],
+  ['Paste without formatting', 'Ctrl+Shift+V'],
+  ['Edit your last message', '↑'],
+  ['Select a message', 'Shift+Tab, ↑ ↓'],
+  ['Reach its actions', 'Tab'],
+  ['Open or close its thread', '→ ←'],
+  ['Search or jump', 'Ctrl+K'],
+  ['Previous or next conversation', 'Alt+↑ ↓'],
+  ['Previous or next unread', 'Alt+Shift+↑ ↓'],
+  ['Close, or mark as read', 'Esc'],
+  ['Mark everything as read', 'Shift+Esc'],
+  ['Show this help', 'Ctrl+/'],
+];
+
+/** @param {string} keys */
+const renderKeys = (keys = '') => (isApple ? keys.replace('Ctrl', '⌘').replace('Alt', '⌥') : keys);
+
+export const showHelp = () => dialog('Formatting and keys',
+  el('h3', 'Formatting'),
+  el('dl.help', FORMATTING.map(([what, typed, keys]) => el('div', el('dt', what), el('dd', el('code', typed), el('kbd', renderKeys(keys)))))),
+  el('h3', 'Keys'),
+  el('dl.help.keys', KEYS.map(([what, keys]) => el('div', el('dt', what), el('dd', el('small', renderKeys(keys)))))));
