@@ -148,6 +148,26 @@ func TestReading(t *testing.T) {
 	ada.lookInChromium("reading")
 	ada.search("shipped", "shipped today 🎉")
 	ada.sees(".hits mark", "shipped")
+	ada.click("Close")
+	bob.do(chat.ChangeRoom{Op: chat.SetTopic, Room: secret, Topic: "*out* :tada: www.a.example"})
+	ada.sees("#topic:has(a)", "out 🎉 www.a.example")
+}
+
+// Where only owners begin messages, others get a text field only in threads.
+func TestComposerInRoomOfOwners(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#news", "ada")
+	bob.do(chat.SetRoomOption{Room: chat.Where{Name: "#news"}, Option: chat.OwnersOnly, On: true})
+	bob.say("#news", "we move")
+	ada.openConversation("#news")
+	ada.sees(".readonly", "Only owners")
+	ada.act("we move", "Reply in thread")
+	ada.say("when?")
+	ada.sees("#thread .body", "when?")
+	ada.seesNo("#text, #thread .check")
+	ada.look("owners-only")
 }
 
 // A link to a message shows its quote only while the reader may read it, and opens in place. The menu of actions works with keys.

@@ -15,6 +15,7 @@ import { noteRoot } from './drafts.js';
 import { hideAdministration, showAdministration, threading } from './on_demand.js';
 import { headingOf, onPeople, personOf } from './people.js';
 import { address, beginVisit, goTo } from './places.js';
+import { renderLine } from './text.js';
 import { Timeline } from './timeline.js';
 
 const CONVERSATION = /^#\/(?:c\/(\d{1,15})(?:\/t\/(\d{1,15}))?(?:\/(\d{1,15}))?|to\/(.{1,1024}))$/;
@@ -135,7 +136,7 @@ function leaveThread() {
 function renderTitle(c) {
   fill($('title'), headingOf(c));
   const partner = c.partner ? personOf(c.name) : undefined;
-  fill($('topic'), c.topic || partner?.status || partner?.title);
+  fill($('topic'), renderLine(c.topic || partner?.status || partner?.title));
   $('details').hidden = c.gone;
 }
 

@@ -184,7 +184,7 @@ function renderReplies({ replies, thread }) {
 /** renderNotice gives a topic its own direction. @param {string} body */
 function renderNotice(body) {
   const [, words, topic] = body.match(/^(set the topic: )(.*)$/s) ?? [];
-  return topic ? [words, renderLine(topic)] : el('bdi', body);
+  return topic ? [words, el('bdi', renderLine(topic))] : el('bdi', body);
 }
 
 /** @param {Row} row */

@@ -124,7 +124,7 @@ const inOneLine = (text) => blocksOf(text).filter(({ spans }) => !isBlank(spans)
 const isPerson = ({ kind, text }) => kind === 'name' && text[0] === '@' && !isBroadcast(text.slice(1));
 
 /** renderLine shows a short text, such as a topic, with its styles and links. @param {string} text */
-export const renderLine = (text) => text && el('bdi', inOneLine(text).map(styled));
+export const renderLine = (text = '') => inOneLine(text.replace(/\p{Bidi_C}/gu, '')).map(styled);
 
 /**
  * renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning.

@@ -2,7 +2,7 @@
 
 /** @import { Section } from './admin.js' */
 import { button, el } from '../../lib/dom.js';
-import { state, teamName } from '../../lib/state.js';
+import { teamName } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { fileViews } from '../../chat/on_demand.js';
 import { dateAndTime } from '../../chat/text.js';

@@ -8,6 +8,7 @@ import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { linkTo } from '../../chat/conversations.js';
 import { directory, headingOf, showFromDirectory, titleOf } from '../../chat/people.js';
+import { renderLine } from '../../chat/text.js';
 import { deleteRoom } from './erasure.js';
 import { row, searchList, tag } from './elements.js';
 import { clusterRetention } from './retention.js';
@@ -74,7 +75,7 @@ function showRoom(r) {
     if (part.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
     const managers = members.some((m) => m.owner) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
     return [
-      c.topic && el('p', { dir: 'auto' }, c.topic),
+      c.topic && el('p', { dir: 'auto' }, renderLine(c.topic)),
       el('p.hint', c.archived ? 'It is archived.' : managers, (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')]),
       renderRoom(reply.listing, () => showRoom(r)),
     ];

@@ -5,6 +5,7 @@ import { knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf, runLevel7 } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
+import { renderLine } from '../../chat/text.js';
 import { photoField } from './photo.js';
 
 /** The parts of a profile, in the order of their bits in SetProfile.parts. */
@@ -51,7 +52,7 @@ function renderCard(name, isMissing) {
     avatarOf(p?.name ?? name, true),
     el('div', el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()), p?.title && el('p', el('bdi', p.title)),
       el('p.hint', p ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`] : isMissing && 'Nobody whom you can see has this name.')),
-    p?.status && el('p.status', el('bdi', p.status)),
+    p?.status && el('p.status', el('bdi', renderLine(p.status))),
   ];
 }
 

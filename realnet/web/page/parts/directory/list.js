@@ -7,7 +7,7 @@ import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { joined } from '../../chat/conversations.js';
 import { avatarOf, everybody, isDirectoryShort, nameOf, onPeople, personOf, updateDirectory } from '../../chat/people.js';
-import { fold } from '../../chat/text.js';
+import { fold, renderPlain } from '../../chat/text.js';
 
 const STEP = 50; // rows that a list shows at first, and adds for More
 
@@ -32,7 +32,7 @@ function fitOf(typed, name) {
 /** renderPerson is the inside of a row. @param {string} name */
 export function renderPerson(name) {
   const p = personOf(name);
-  const about = [p?.title, p?.status].filter(Boolean).map((text, i) => [i > 0 && ' · ', el('bdi', text)]);
+  const about = (p ? [p.title, p.status] : []).filter(Boolean).map((text, i) => [i > 0 && ' · ', renderPlain(text)]);
   return [avatarOf(name, true), el('span.about', el('span.name', nameOf(name, true)), about.length > 0 && el('small', about))];
 }
 

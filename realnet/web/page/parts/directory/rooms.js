@@ -13,6 +13,7 @@ import { grant } from '../../chat/namesake.js';
 import { administration, notifying } from '../../chat/on_demand.js';
 import { avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
+import { renderLine, renderPlain } from '../../chat/text.js';
 import { showCard } from './card.js';
 import { chooseOne } from './choosing.js';
 import { cleanRooms, leaveRooms } from './cleanup.js';
@@ -31,7 +32,7 @@ const plain = (text) => text.normalize('NFKD').toLowerCase().replace(/[\u0300-\u
 /** @param {Received.Summary} c */
 const renderListed = (c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', headingOf(c)),
   el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
-    c.topic && [' · ', el('bdi', c.topic)])));
+    c.topic && [' · ', renderPlain(c.topic, Infinity)])));
 
 // browseRooms fetches all rooms, so that its filter also finds those that it does not show yet.
 export function browseRooms() {
@@ -118,13 +119,13 @@ function alertChoice(c) {
 
 /** @param {Received.Summary} room as the page knows it, which is shown until a server answers @returns {Promise<void>} */
 function roomDetails(room) {
-  const topic = el('p', { dir: 'auto' }, room.topic);
+  const topic = el('p', { dir: 'auto' }, renderLine(room.topic));
   const rest = el('div.parts');
   dialog(titleOf(room), topic, room.member && alertChoice(room), rest);
   return load(rest, async () => {
     const { listing } = await askNow({ listMembers: { room: { id: room.id } } });
     const [c] = listing.conversations;
-    fill(topic, c.topic);
+    fill(topic, renderLine(c.topic));
     if (topic.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
     return renderRoom(listing, () => roomDetails(c));
   });
