@@ -177,6 +177,7 @@ var rooms = []room{
 	{name: "cmd/internal/hinttest", ours: "internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/place cmd/internal/textio", modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
+	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
 	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "cmd/parley/internal/exit"},
@@ -201,7 +202,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
-		"cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
+		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
@@ -217,7 +218,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "cmd/internal/shell core/chat realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
-		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +

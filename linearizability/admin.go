@@ -34,7 +34,8 @@ var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSu
 	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe,
 	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
 	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
-	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther}
+	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther,
+	AdminOffboard, AdminTakeHook}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -49,7 +50,7 @@ func (o *operation) aboutInvites() bool {
 
 // closesNamed says that o, if it succeeds, closes all devices of the account that it names.
 func (o *operation) closesNamed() bool {
-	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.adminKind() == AdminBotToken || o.deletesNamed()
+	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.adminKind() == AdminBotToken || o.deletesNamed() || o.isKind(AdminOffboard)
 }
 
 func (o *operation) deletesNamed() bool {
@@ -59,13 +60,17 @@ func (o *operation) deletesNamed() bool {
 func (sp *spec) administer(s *state, st *step) outcome {
 	switch {
 	case st.asksForAccount():
-		return sp.makeAccount(s, st, program{token: st.body})
+		return sp.makeAccount(s, st, program{token: st.body, maker: sp.holder(s, st, st.account)})
 	case st.importsConversation():
 		return sp.importConversation(s, st)
 	}
 	switch st.adminKind() {
 	case AdminRevokeHook:
 		return sp.revokeHook(s, st)
+	case AdminTakeHook:
+		return sp.takeHook(s, st)
+	case AdminOffboard:
+		return sp.offboard(s, st)
 	case AdminSet:
 		sp.set(s, st)
 		return outcome{}
@@ -122,6 +127,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		a.suspended = false
 	case AdminBotToken:
 		a.token = st.body
+		a.maker = sp.holder(s, st, acct)
 	}
 	s.setAccount(acct, a)
 	if st.adminKind() == AdminDelete {

@@ -75,7 +75,7 @@ func (sp *spec) manageRoom(s *state, st *step) outcome {
 		return outcome{code: codeNotMember}
 	case !live, appoints && m.owner:
 		return outcome{}
-	case slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner }):
+	case r.hasOwner(s), st.code() == codeNotAllowed && slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner }):
 		return outcome{code: codeNotAllowed}
 	case appoints:
 		m.owner = true

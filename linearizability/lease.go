@@ -126,6 +126,9 @@ func (ev *evidence) earlyLogin(h *History, r *Report) {
 			closings[o.key] = append(closings[o.key], o)
 		}
 		commands[o.device] = append(commands[o.device], o)
+		if o.createsBot() { // any departure may revoke its token
+			closings[o.key] = append(closings[o.key], slices.DeleteFunc(slices.Clone(ev.ops), func(o *operation) bool { return !o.isKind(AdminOffboard) })...)
+		}
 	}
 	lease := millis(ev.meta.LeaseMs)
 	for _, login := range ev.ops {

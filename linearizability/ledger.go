@@ -107,6 +107,9 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 		if st.adminKind() == AdminSet {
 			w.endFenced(at)
 		}
+		if st.isKind(AdminOffboard) {
+			w.endRevoked(at)
+		}
 		if st.endsDevices() {
 			w.endSessions(st.operation, out.account, at)
 		}

@@ -49,6 +49,7 @@ type callDetails struct {
 	Limit    uint64
 
 	uid, seconds uint64   // of an OpAdmin
+	choices      string   // its Body
 	members      []string // of an import, and so is:
 	edited       bool
 
@@ -382,8 +383,8 @@ func (w *recordWriter) inv(l *line) {
 		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
 		if o.body = l.no[cTo]; o.importsConversation() {
 			w.importCall(o, l)
-		} else if l.Room != 0 || l.UID != 0 || l.Seconds != 0 {
-			o.callDetails = &callDetails{roomCall: roomCall{roomID: l.Room}, uid: l.UID, seconds: l.Seconds, in: w.r}
+		} else if l.Room != 0 || l.UID != 0 || l.Seconds != 0 || l.no[cBody] != 0 {
+			o.callDetails = &callDetails{roomCall: roomCall{roomID: l.Room}, uid: l.UID, seconds: l.Seconds, choices: w.r.words.at(l.no[cBody]), in: w.r}
 		}
 	case opSend:
 		o.user, o.key, o.body = l.no[cTo], w.key(l.no[cTo]), l.no[cBody]
@@ -439,8 +440,8 @@ func (w *recordWriter) details(o *operation, l *line) *answerDetails {
 		return w.codes[code]
 	case o.op == opSignup || o.op == opLogin || o.op == opBlock || o.op == opUnblock:
 		return &answerDetails{UID: l.UID, Epoch: l.Epoch, Cursor: l.Cursor}
-	case o.op == opAdmin && l.UID|l.Room != 0:
-		return &answerDetails{UID: l.UID, Room: l.Room}
+	case o.op == opAdmin && l.UID|l.Room|l.Last != 0:
+		return &answerDetails{UID: l.UID, Room: l.Room, Last: l.Last}
 	case o.op == opHistory:
 		return &answerDetails{Rows: l.Rows, First: l.First, Last: l.Last, words: l.rowWords}
 	case o.op == opRoom:

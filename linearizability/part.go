@@ -12,7 +12,7 @@ func (ev *evidence) missing() string {
 	first, unsure := uint64(forever), false
 	suspended := map[int32]bool{} // by key
 	for o := range each(ev.ops, ev.denied) {
-		if o.adminKind() == AdminSuspend {
+		if o.isKind(AdminSuspend, AdminOffboard) {
 			suspended[o.key] = true
 		}
 		opened[o.device] = opened[o.device] || o.op == opSignup || o.op == opLogin || o.byOperator()

@@ -36,7 +36,7 @@ const (
 // A program is what the state knows of a webhook or a bot.
 type program struct {
 	token       uint32 // number of the word; 0: it has none
-	room, maker int32  // of a webhook
+	room, maker int32  // of a webhook. A bot's maker is who got its token
 }
 
 func (o *operation) createsHook() bool { return o.verb == RoomCreateHook }
@@ -45,7 +45,7 @@ func (o *operation) createsBot() bool {
 }
 
 func (o *operation) givesToken() bool {
-	return o.createsHook() || o.adminKind() == AdminCreateBot || o.adminKind() == AdminBotToken
+	return o.createsHook() || o.isKind(AdminCreateBot, AdminBotToken, AdminTakeHook)
 }
 
 // asksForAccount says that o makes an account, unless it is refused or a repeat.
@@ -67,7 +67,7 @@ func (o *operation) joinsGeneral() bool {
 
 // withoutDevice says that o is about accounts or messages that no device has made.
 func (o *operation) withoutDevice() bool {
-	return o.posted || o.givesToken() || o.adminKind() == AdminRevokeHook || o.importsAccount() || o.importsConversation()
+	return o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard) || o.importsAccount() || o.importsConversation()
 }
 
 // modelsProgram says that o was refused with a code about programs. The specification knows when it is.
@@ -132,16 +132,24 @@ func (sp *spec) works(s *state, acct int32) bool {
 	return !a.erased && !s.room(a.room).deleted && !(maker.suspended && maker.life == dead)
 }
 
-// revokeHook lets anybody succeed, who may be an administrator. An owner of the room must.
-func (sp *spec) revokeHook(s *state, st *step) outcome {
+// managedHook is the webhook that a step may change, or nobody. Anybody may succeed, who may be an administrator. An owner of the room must.
+func (sp *spec) managedHook(s *state, st *step) int32 {
 	hook := sp.hookByID(s, st)
 	if hook == nobody || !sp.works(s, hook) {
+		return nobody
+	}
+	if m, _ := s.room(s.accounts[hook].room).member(s.devices[st.dev].account); st.code() == codeNoSuchHook && !m.owner && !st.byOperator() {
+		return nobody
+	}
+	return hook
+}
+
+func (sp *spec) revokeHook(s *state, st *step) outcome {
+	hook := sp.managedHook(s, st)
+	if hook == nobody {
 		return outcome{code: codeNoSuchHook}
 	}
 	a := s.accounts[hook]
-	if m, _ := s.room(a.room).member(s.devices[st.dev].account); st.code() == codeNoSuchHook && !m.owner && !st.byOperator() {
-		return outcome{code: codeNoSuchHook}
-	}
 	a.token = 0
 	s.setAccount(hook, a)
 	return outcome{}
@@ -256,7 +264,7 @@ func (r *record) tokenDevices(yield func(*operation, int32) bool) {
 func (ev *evidence) noteTokens() {
 	doubted := map[int32]bool{}
 	for o, device := range ev.tokenDevices {
-		uids := []uint64{ev.deviceUID[device]}
+		uids := []uint64{ev.deviceUID[device], o.uid}
 		for _, made := range ev.ops {
 			if made.makesAccount() && made.code() == "" && (made == o || !o.makesAccount() && made.createsBot() && made.key == o.key) {
 				if doubted[device] = doubted[device] || !made.ok(); made.ok() {
@@ -277,6 +285,8 @@ func (o *operation) programDeed() string {
 	switch kind := o.adminKind(); {
 	case kind == AdminRevokeHook:
 		return fmt.Sprintf("revokes webhook %d", o.uid)
+	case kind == AdminTakeHook:
+		return fmt.Sprintf("takes over webhook %d with %s", o.uid, cmp.Or(o.text(), "its token"))
 	case kind == AdminCreateBot:
 		return fmt.Sprintf("creates the bot %s with %s", o.userName(), o.text())
 	case kind == AdminBotToken:

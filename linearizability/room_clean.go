@@ -5,7 +5,8 @@ import "slices"
 // The specification of cleaning up, written from docs/operating/limits.md. It assumes that the rooms were made at feature level 7: of older
 // ones a server may not know the creator.
 
-// The kinds of OpAdmin that change many rooms. Their Name may be empty.
+// The kinds of OpAdmin that change many rooms. Their Name may be empty. The Body of the first two may be "spam".
+// The answer's Last counts the groups and private rooms that were spared.
 const (
 	AdminClean        = "clean"         // archives the rooms that Name has created, or the abandoned ones
 	AdminCleanDeleted = "clean-deleted" // the same, for the deleted accounts of that name only
@@ -18,7 +19,7 @@ const cleanBatch = 1000
 // cleansRooms says that o is an OpAdmin that changes rooms.
 func (o *operation) cleansRooms() bool {
 	kind := o.adminKind()
-	return kind == AdminClean || kind == AdminCleanDeleted || kind == AdminLeaveRooms || kind == AdminManageRoom
+	return kind == AdminClean || kind == AdminCleanDeleted || kind == AdminLeaveRooms || kind == AdminManageRoom || kind == AdminOffboard
 }
 
 // eachRoom gives a copy of each room, archived ones too.
@@ -72,6 +73,13 @@ func (sp *spec) cleanRooms(s *state, st *step) outcome {
 		case slices.Contains(meant, r.creator):
 			goes, archives = invited, true
 		}
+		due := slices.ContainsFunc(r.living(s), func(m member) bool { return goes(m) && !r.hasMessageOf(m) })
+		if r.isGroup() && live && (archives || due) && sp.spares(st) {
+			continue
+		}
+		if archives && due && (r.isGroup() || r.private && r.last.count() > 1) && sp.spares(st) {
+			goes = func(member) bool { return false }
+		}
 		if archives && live {
 			r.archived, changes = true, changes+1
 		}
@@ -90,6 +98,15 @@ func (sp *spec) cleanRooms(s *state, st *step) outcome {
 	}
 	sp.imprecise = sp.imprecise || changes > cleanBatch
 	return outcome{}
+}
+
+// spares says that a command leaves groups and the readers of private rooms alone, as it does from level 8 on. Only its answer shows the level.
+func (sp *spec) spares(st *step) bool {
+	if st.chose("spam") {
+		return false
+	}
+	sp.imprecise = sp.imprecise || st.unknown()
+	return st.unknown() || st.ans.Last > 0
 }
 
 // archiveExcess follows the deletion of an account. If it has more active rooms than the limit, the empty ones are archived.

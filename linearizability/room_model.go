@@ -104,7 +104,7 @@ func (x *roomStep) find() string {
 	}
 	x.me, x.isMember = r.member(x.me.account)
 	if st.manages() || st.verb == RoomMembers || x.needsOwner() {
-		x.manager = x.me.owner || x.admin && !r.isGroup() && !slices.ContainsFunc(r.living(x.s), func(m member) bool { return m.owner })
+		x.manager = x.me.owner || x.admin && !r.isGroup() && !r.hasOwner(x.s)
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
 	switch {

@@ -54,7 +54,7 @@ var results = map[Op]shape[Event]{
 	OpVoid:    shapeOf("e id t pos?"),
 	OpBlock:   shapeOf("e id t pos? uid"),
 	OpUnblock: shapeOf("e id t pos? uid"),
-	OpAdmin:   shapeOf("e id t pos? room? uid?"),
+	OpAdmin:   shapeOf("e id t pos? room? uid? last?"),
 	OpSend:    shapeOf("e id t pos? conv seq"),
 	OpHistory: shapeOf("e id t pos? rows first? last"),
 	OpList:    shapeOf("e id t pos? names more"),

@@ -97,6 +97,10 @@ var everyCall = map[string]struct {
 	"list_reports":    {query: replica.ListReports{}, admin: true},
 	"list_actions":    {query: replica.ListActions{}, admin: true},
 
+	"offboard":        {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
+	"take_hook":       {command: chat.TakeHook{ID: 1}},
+	"list_belongings": {query: replica.ListBelongings{Name: "root"}, admin: true},
+
 	"create_hook":   {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: chat.InviteHash{3}}},
 	"revoke_hook":   {command: chat.RevokeHook{ID: 1}},
 	"list_hooks":    {query: replica.ListHooks{}, admin: true},
@@ -215,7 +219,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 
 func hasAdminList(r replica.Reply) bool {
 	return r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Rooms != nil || r.Settings != nil ||
-		r.Preview != nil || r.Reports != nil || r.Actions != nil || r.Hooks != nil
+		r.Preview != nil || r.Reports != nil || r.Actions != nil || r.Hooks != nil || r.Belongings != nil
 }
 
 // wantList demands that a query of administrators has this code, and a list only without one.

@@ -43,9 +43,9 @@ func wantPlaces(t *testing.T) {
 		leftOut     string
 	}{
 		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
-		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Resume ResetPassword Set CleanRooms
+		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe CreateBot SetBotToken`},
-		{ofClients, "cmd/parley realnet/trust", "chat.%s{", `Void SetChoice AskPushKey Subscribe Unsubscribe`},
+		{ofClients, "cmd/parley cmd/internal/departure realnet/trust", "chat.%s{", `Void SetChoice AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", `SetChoice`},
 		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{", `SetPassword SetDomain BeginOrder UpdateOrder`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},

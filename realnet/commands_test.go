@@ -305,6 +305,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.SetNotify:
 			c.Settings.QuietDays = 0
 			older = append(older, c)
+		case chat.CleanRooms:
+			c.Spam = false
+			older = append(older, c)
 		case chat.DeleteAccount:
 			older = append(older, chat.DeleteAccount{})
 		case chat.ByOperator:

@@ -112,6 +112,28 @@ func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, 
 	})
 }
 
+// ReadBelongings asks the server that runs in dir what an account would leave behind. It fails with a *RefusedError if no account has
+// had the name.
+func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, error) {
+	answer, err := askPage(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name})
+	if err != nil {
+		return nil, err
+	}
+	r, _, err := wire.DecodeReply(answer)
+	if err == nil && r.Belongings == nil {
+		err = &RefusedError{chat.Code(r.Code)}
+	}
+	return r.Belongings, err
+}
+
+// Belongings implements the wire's Admin.
+func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.Reply, error) {
+	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
+		b, code := a.server.machine.Belongings(w.GetName())
+		return wire.EncodeReply(&replica.Reply{Code: string(code), Belongings: b}, "")
+	})
+}
+
 // ReadRooms asks the server that runs in dir for all rooms, by id.
 func ReadRooms(ctx context.Context, dir string) (rooms []chat.RoomOverview, err error) {
 	for request := new(wire.ListAllRooms); ; request.After = uint64(rooms[len(rooms)-1].ID) {

@@ -43,6 +43,7 @@ func (l *loop) status() *wire.StatusReply {
 	describeWebPush(reply, &st.WebPush)
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()
+		reply.NoAdministrator = l.machine.Chat().LacksAdministrator()
 	}
 	st.Files.BucketError = l.bucket.problem(st.Files.Bucket, st.Files.BucketError)
 	reply.Files = wire.EncodeFileStatus(&st.Files)

@@ -114,6 +114,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"EraseUser":     {chat.NotAdmin, chat.NoSuchUser, chat.Yourself},
 	"SetRetention":  {chat.NotAdmin, chat.NoSuchRoom, chat.BadRetention},
 	"CreateHook":    {chat.NoSuchRoom, chat.NotAllowed, chat.BadName, chat.BadToken},
+	"Offboard":      {chat.NoSuchUser, chat.Yourself, chat.BadHandover},
+	"TakeHook":      {chat.NoSuchHook},
 	"RevokeHook":    {chat.NoSuchHook},
 	"CreateBot":     {chat.NotAdmin, chat.NameTaken},
 	"SetBotToken":   {chat.NoSuchUser, chat.NotBot, chat.BadToken},
@@ -143,6 +145,7 @@ func unmet(met map[string]int) []string {
 		}
 	}
 	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotLoggedIn,
+		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
 		wanted = append(wanted, string(mark))
 	}

@@ -115,7 +115,7 @@ func TestBotCommands(t *testing.T) {
 	p.prints("bob", 0, "read echo --json", `"from":"echo".*"body":"hello","program":true`)
 	p.prints("bob", 0, "history echo", `R\[echo\] hello`)
 	p.prints("bob", 0, "people echo", `^echo +bot `)
-	p.prints("ada", 0, "bot list --json", `^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true\}\n$`)
+	p.prints("ada", 0, "bot list --json", `^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true,"token_holder":"ada"\}\n$`)
 	p.prints("ada", 0, "bot revoke echo", "revoked")
 	p.prints("ada", 0, "user list", `\necho .* bot without a token\n`)
 	p.as("echo", exit.Refused, "send bob again")

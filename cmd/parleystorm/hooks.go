@@ -53,6 +53,15 @@ var senderWorkload = []operation{
 			p.deliver(text, http.StatusOK)
 		})
 	}},
+	{"take-hook", 1, func(p *person) bool {
+		token, hash := trust.NewToken()
+		if !p.do(chat.TakeHook{ID: p.hook.id, Hash: hash}) {
+			p.failf("webhook %d cannot be taken over", p.hook.id)
+		}
+		p.deliver("replaced"+p.text(), http.StatusNotFound)
+		p.hook.token, p.hook.hash = token, hash
+		return true
+	}},
 	{"revoke-hook", 1, func(p *person) bool {
 		if !p.do(chat.RevokeHook{ID: p.hook.id}) {
 			p.failf("webhook %d cannot be revoked", p.hook.id)

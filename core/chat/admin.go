@@ -261,6 +261,9 @@ type Account struct {
 	Bot       bool   `json:"bot,omitempty"`
 	HasToken  bool   `json:"has_token,omitempty"` // it is a bot that can log in
 	Unclaimed bool   `json:"unclaimed,omitempty"` // it is a person's, and has no password yet
+
+	// TokenHolder is who got a bot's token: a name as it is shown, or "an operator". It is not known of a token from below level Upkeep.
+	TokenHolder string `json:"token_holder,omitempty"`
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -274,6 +277,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown := Account{Name: a.name, UID: a.uid, Admin: a.admin, Suspended: a.suspended, Online: a.holder() != nil, Queued: a.queued()}
 		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
 		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
+		shown.TokenHolder = s.tokenHolder(a)
 		for _, d := range a.devices {
 			if !s.fenced(d) {
 				shown.Devices++

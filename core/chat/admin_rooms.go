@@ -1,15 +1,12 @@
 package chat
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // RoomOverview is what administrators and operators see of every room. It has nothing that was written there, not even the topic.
 type RoomOverview struct {
 	ID       ConversationID `json:"id"`
 	Name     string         `json:"name"`
-	Owners   []string       `json:"owners"` // the oldest accounts among them, up to MaxShownOwners
+	Owners   []string       `json:"owners"` // the oldest accounts among them, up to MaxShownOwners. From level Upkeep on, none that is suspended
 	Members  int            `json:"members"`
 	Private  bool           `json:"private"`
 	Archived bool           `json:"archived"`
@@ -30,16 +27,21 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 		if len(list) == limit {
 			return list, true
 		}
-		shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
-		shown.Importing = r.importing
-		for _, m := range r.members {
-			if m.owner && len(shown.Owners) < MaxShownOwners {
-				shown.Owners = append(shown.Owners, m.account.name)
-			}
-		}
-		list = append(list, shown)
+		list = append(list, s.overview(r, nil))
 	}
 	return list, false
+}
+
+// overview leaves one account out of the owners, unless that is nil.
+func (s *State) overview(r *room, but *account) RoomOverview {
+	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
+	shown.Importing = r.importing
+	for _, m := range r.members {
+		if s.countsAsOwner(m) && m.account != but && len(shown.Owners) < MaxShownOwners {
+			shown.Owners = append(shown.Owners, m.account.name)
+		}
+	}
+	return shown
 }
 
 // ManageRoom lets an operator do what an administrator may do to a room without an owner: make one of its members the owner, or
@@ -74,18 +76,22 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 		return NotMember
 	case r.archived, appoints && r.member(user).owner:
 		return OK
-	case slices.ContainsFunc(r.members, func(m *membership) bool { return m.owner }):
+	case s.hasOwner(r):
 		return NotAllowed
 	case appoints:
-		m := r.member(user)
-		m.owner = true
-		s.touchMembership(m)
-		s.tellRole(at, m, out)
+		s.appoint(at, r.member(user), out)
 	default:
 		s.archive(r)
 	}
 	out.Name = r.name
 	return OK
+}
+
+// appoint makes a plain member an owner.
+func (s *State) appoint(at Stamp, m *membership, out *Outcome) {
+	m.owner = true
+	s.touchMembership(m)
+	s.tellRole(at, m, out)
 }
 
 func (c ManageRoom) audit(out *Outcome) string {

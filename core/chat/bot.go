@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -61,6 +62,7 @@ func (c CreateBot) apply(s *State, x execution) {
 	default:
 		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
 		s.setToken(s.markProgram(a), c.Hash)
+		s.noteHolder(x, s.program(a.uid))
 		x.out.Result, x.out.Name = Result{UID: a.uid, Recreated: a.recreated}, a.name
 	}
 }
@@ -100,13 +102,40 @@ func (c SetBotToken) apply(s *State, x execution) {
 	case s.programs.byHash[c.Hash] != nil:
 		x.out.Result = Result{Code: BadToken}
 	default:
-		credential := ""
-		if s.setToken(p, c.Hash); p.hasToken() {
-			credential = TokenCredential(c.Hash)
-		}
-		s.setPassword(x.at, a, credential)
-		s.closeAll(a, nil, DeviceClosed, x.out)
+		s.replaceToken(x, p, c.Hash)
 		x.out.Name = a.name
+	}
+}
+
+func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
+	credential := ""
+	if s.setToken(bot, hash); bot.hasToken() {
+		credential = TokenCredential(hash)
+		s.noteHolder(x, bot)
+	}
+	s.setPassword(x.at, bot.account, credential)
+	s.closeAll(bot.account, nil, DeviceClosed, x.out)
+}
+
+// noteHolder keeps who gets a bot's new token. What a bot gets, the holder of its own token gets.
+func (s *State) noteHolder(x execution, bot *program) {
+	holder := cmp.Or(x.by(), bot.account.uid)
+	if caller := s.program(x.by()); caller != nil {
+		holder = cmp.Or(caller.maker, holder)
+	}
+	if x.at.Level >= Upkeep {
+		s.setMaker(bot, holder)
+	}
+}
+
+func (s *State) tokenHolder(a *account) string {
+	switch p := s.program(a.uid); {
+	case p == nil || !p.hasToken() || p.maker == 0:
+		return ""
+	case p.maker == a.uid:
+		return "an operator"
+	default:
+		return s.ShownName(p.maker)
 	}
 }
 

@@ -24,7 +24,7 @@ var commands = []Command{
 	Send{}, Void{}, Block{}, Unblock{},
 	ChangeRoom{}, Edit{}, Unsend{}, MarkRead{},
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
-	CleanRooms{}, LeaveRooms{}, RevokeInvite{},
+	CleanRooms{}, LeaveRooms{}, RevokeInvite{}, Offboard{}, TakeHook{},
 	Warn{},
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},

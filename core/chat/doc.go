@@ -36,9 +36,9 @@
 //
 //	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go blocking.go choice.go delete.go
 //
-// Administration: roles, invites, the record of actions, and warnings. It may use accounts and rooms.
+// Administration: roles, invites, departures, the record of actions, and warnings. It may use accounts, rooms, programs and reports.
 //
-//	admin.go admin_rooms.go admin_rows.go invite.go action.go warning.go warning_watch.go
+//	admin.go admin_rooms.go admin_rows.go invite.go action.go warning.go warning_watch.go belongings.go offboard.go
 //
 // Messages and feeds: sending, editing, mentions and read marks. They may use accounts and rooms, and keep activities, files,
 // notifications and erasure up to date.

@@ -26,6 +26,8 @@ func IsGroup(name string) bool { return !IsRoom(name) && strings.IndexByte(name,
 
 func (r *room) isGroup() bool { return IsGroup(r.name) }
 
+func (r *room) isOpenGroup() bool { return r.isGroup() && !r.archived }
+
 // groupOf finds the people that a means by a list of names, by key, and their group. That is nil if they have none yet.
 func (s *State) groupOf(a *account, names string) ([]*account, *room, Code) {
 	people := []*account{a}
@@ -82,6 +84,9 @@ func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 	}
 	c.To = r.name
 	s.sendToRoom(at, from, &c, out)
+	for _, a := range people {
+		noteSuspended(at, a, &out.Result)
+	}
 }
 
 // refuseGroup checks the first message of a group. It counts as a room that the sender makes, and invites the others to.

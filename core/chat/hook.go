@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A hook is a token that writes into one room. It outlives its maker, so that alerts go on when somebody leaves the team.
+// A hook is a token that writes into one room. It is silent while its maker is suspended, until somebody takes it over.
 
 // The refusals about hooks.
 const (
@@ -65,25 +65,30 @@ func (CreateHook) audit(out *Outcome) string {
 	return "made the webhook " + out.Name
 }
 
+func tooManyHooks(limit string, most int) Result {
+	return Result{Code: TooManyHooks, Label: fmt.Sprintf("%s=%d", limit, most)}
+}
+
+func (s *State) hasAllHooks(a *account) bool {
+	return count(s.programs.all, func(p *program) bool { return p.room != 0 && p.maker == a.uid }) >= maxOwnHooks
+}
+
 func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
-	tooMany := func(limit string, most int) Result {
-		return Result{Code: TooManyHooks, Label: fmt.Sprintf("%s=%d", limit, most)}
-	}
 	switch {
 	case r == nil || r.archived || !r.readableBy(caller):
 		return Result{Code: NoSuchRoom}
-	case !r.managedBy(caller) && r.member(caller) == nil:
+	case !s.manages(caller, r) && r.member(caller) == nil:
 		return Result{Code: NotMember}
-	case !r.managedBy(caller) || caller.isGuest():
+	case !s.manages(caller, r) || caller.isGuest():
 		return Result{Code: NotAllowed}
 	case !validName(c.Name):
 		return Result{Code: BadName}
 	case !s.isFreeToken(c.Hash):
 		return Result{Code: BadToken}
 	case count(s.programs.all, r.hasHook) >= maxRoomHooks:
-		return tooMany("room-hooks", maxRoomHooks)
-	case count(s.programs.all, func(p *program) bool { return p.maker == caller.uid }) >= maxOwnHooks:
-		return tooMany("own-hooks", maxOwnHooks)
+		return tooManyHooks("room-hooks", maxRoomHooks)
+	case s.hasAllHooks(caller):
+		return tooManyHooks("own-hooks", maxOwnHooks)
 	}
 	return Result{}
 }
@@ -104,8 +109,8 @@ func (c RevokeHook) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.
 func (RevokeHook) decode(r *reader) Command { return RevokeHook{UID(r.number())} }
 
 func (c RevokeHook) apply(s *State, x execution) {
-	p, caller := s.program(c.ID), x.caller()
-	if p == nil || !p.isHook() || !caller.admin && !s.roomByID(p.room).ownedBy(caller) {
+	p, caller := s.managedHook(x.caller(), c.ID), x.caller()
+	if p == nil {
 		x.out.Result.Code = NoSuchHook
 		return
 	}
@@ -122,6 +127,66 @@ func (RevokeHook) audit(out *Outcome) string {
 		return ""
 	}
 	return "revoked the webhook " + out.Name
+}
+
+// managedHook finds a hook for an owner of its room or an administrator, or gives nil.
+func (s *State) managedHook(a *account, id UID) *program {
+	if p := s.program(id); p != nil && p.isHook() && (a.admin || s.roomByID(p.room).ownedBy(a)) {
+		return p
+	}
+	return nil
+}
+
+// TakeHook makes the caller the maker of a hook, so that it does not depend on the earlier one. Whoever may revoke it may, but no guest.
+// A new token lets the caller write into the room, so for a private room the caller must be a member. It writes no notice.
+type TakeHook struct {
+	ID   UID
+	Hash InviteHash // of a new token; zero: the token stays
+}
+
+func (TakeHook) info() Info {
+	return Info{Kind: 141, Name: "takehook", Level: Upkeep, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
+}
+
+func (c TakeHook) appendTo(b []byte) []byte {
+	return append(appendNumber(b, uint64(c.ID)), c.Hash[:]...)
+}
+
+func (TakeHook) decode(r *reader) Command {
+	return TakeHook{ID: UID(r.number()), Hash: InviteHash(r.token())}
+}
+
+func (c TakeHook) apply(s *State, x execution) {
+	caller, renews := x.caller(), c.Hash != InviteHash{}
+	switch p := s.managedHook(caller, c.ID); {
+	case p == nil:
+		x.out.Result.Code = NoSuchHook
+	case caller.isGuest(), renews && !s.roomByID(p.room).readableBy(caller):
+		x.out.Result.Code = NotAllowed
+	case renews && c.Hash != p.hash && !s.isFreeToken(c.Hash):
+		x.out.Result.Code = BadToken
+	case p.maker != caller.uid && s.hasAllHooks(caller):
+		x.out.Result = tooManyHooks("own-hooks", maxOwnHooks)
+	default:
+		if s.setMaker(p, caller.uid); renews {
+			s.setToken(p, c.Hash)
+		}
+		x.out.Result = Result{UID: c.ID, Conversation: p.room}
+		if r := s.roomByID(p.room); !r.ownedBy(caller) {
+			x.out.Name = p.account.name + " of " + r.name
+		}
+	}
+}
+
+// audit is as that of CreateHook.
+func (c TakeHook) audit(out *Outcome) string {
+	switch {
+	case out.Name == "":
+		return ""
+	case c.Hash != InviteHash{}:
+		return "took over the webhook " + out.Name + ", with a new URL"
+	}
+	return "took over the webhook " + out.Name
 }
 
 func (s *State) endHooks(ends func(*program) bool) {
@@ -141,6 +206,15 @@ type Hook struct {
 	Maker    string // as it is shown
 	Date     int64
 	LastDate int64 // of its last post; 0: it has had none
+
+	// Its posts are refused while one of these is set.
+	MakerSuspended bool
+	RoomArchived   bool
+}
+
+func (s *State) describeHook(p *program) Hook {
+	r, maker := s.roomByID(p.room), s.byUID(p.maker)
+	return Hook{p.account.uid, p.account.name, p.room, r.name, maker.shownName(), p.date, p.lastDate, maker.suspended, r.archived}
 }
 
 // Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all, for an administrator.
@@ -157,7 +231,7 @@ func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	}
 	for _, p := range s.programs.all {
 		if p.isHook() && (r == nil || r.hasHook(p)) {
-			list = append(list, Hook{p.account.uid, p.account.name, p.room, s.RoomName(p.room), s.ShownName(p.maker), p.date, p.lastDate})
+			list = append(list, s.describeHook(p))
 		}
 	}
 	return list, OK

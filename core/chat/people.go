@@ -161,11 +161,12 @@ type Person struct {
 	Guest       bool
 	Photo       FileKey // zero: there is none
 	Bot         bool
+	Suspended   bool
 }
 
 func (s *State) person(a *account) Person {
 	p := a.profile()
-	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a), a.program}
+	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a), a.program, a.suspended}
 }
 
 // People gives a page of the people whom an account sees, by name.

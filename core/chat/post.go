@@ -73,7 +73,7 @@ func (c Post) apply(s *State, x execution) {
 	}
 	p := s.programs.byHash[c.Hash]
 	x.at.Date = c.Date
-	switch answerable := s.byUID(cmp.Or(p.maker, p.account.uid)); {
+	switch answerable := s.byUID(p.payer() &^ dayOfHooks); {
 	case c.Since < p.forgotten:
 		x.out.Result = Result{Code: Retry}
 	case answerable.suspended:

@@ -23,10 +23,13 @@ type program struct {
 	account *account
 	hash    InviteHash // of its token; zero: it has none
 
-	// These are for a hook.
-	room  ConversationID
+	// maker answers for the token: it has made the hook, taken it over, or got the bot's token. For a token that an operator got, it is
+	// the bot itself. 0: it is not known.
 	maker UID
-	date  int64
+
+	// These are for a hook.
+	room ConversationID
+	date int64
 
 	lastDate  int64  // of its last post
 	posts     []post // the last KeptPosts, in order
@@ -78,6 +81,16 @@ func (s *State) addProgram(p *program) {
 }
 
 func (p *program) hasToken() bool { return p.hash != InviteHash{} }
+
+// isHeldBy says that the program has a token, and that another account answers for it.
+func (p *program) isHeldBy(a *account) bool {
+	return p.hasToken() && p.maker == a.uid && p.account != a
+}
+
+func (s *State) setMaker(p *program, maker UID) {
+	p.maker = maker
+	s.touchProgram(p)
+}
 
 func (s *State) isFreeToken(hash InviteHash) bool {
 	return hash != InviteHash{} && s.programs.byHash[hash] == nil

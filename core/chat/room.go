@@ -98,11 +98,16 @@ func (r *room) readableBy(a *account) bool {
 	return !r.private && !a.isGuest() && !r.importing || r.member(a) != nil
 }
 
-func (r *room) managedBy(a *account) bool {
-	if m := r.member(a); m != nil && m.owner {
-		return true
-	}
-	return a.admin && !r.isGroup() && !r.importing && !slices.ContainsFunc(r.members, func(m *membership) bool { return m.owner })
+// manages says that an account owns a room, or is an administrator while the room has no owner.
+func (s *State) manages(a *account, r *room) bool {
+	return r.ownedBy(a) || a.admin && !r.isGroup() && !r.importing && !s.hasOwner(r)
+}
+
+func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s.countsAsOwner) }
+
+// countsAsOwner leaves out an owner who is suspended, from level Upkeep on. That one counts again once it is resumed.
+func (s *State) countsAsOwner(m *membership) bool {
+	return m.owner && (!m.account.suspended || s.level < Upkeep)
 }
 
 func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
@@ -251,7 +256,7 @@ func (s *State) refuseChange(r *room, caller, user *account, c ChangeRoom) Code 
 	if r == nil || r.archived && c.Op != LeaveRoom {
 		return NoSuchRoom
 	}
-	manages := c.Op.needsManager() && r.managedBy(caller)
+	manages := c.Op.needsManager() && s.manages(caller, r)
 	joins := c.Op == JoinRoom || c.Op == InviteMember
 	switch {
 	case !manages && !r.readableBy(caller):

@@ -17,20 +17,32 @@ const (
 // CleanRooms archives the rooms that an account has created, without a notice. It also removes from them those whom that account
 // invited, and who have written nothing there. Result.Seq counts the rooms, Result.Discarded the memberships. One command does
 // a bounded part of the work: repeat it until both are 0.
+//
+// From level Upkeep on it does nothing that cannot be undone: groups stay as they are, and a private room with a history keeps its
+// members. Result.Queued counts the groups and rooms that are spared.
 type CleanRooms struct {
 	// Name means the living account of that name, or else all deleted ones. If it is empty, the command archives the rooms
 	// without members whose creator is deleted or not known.
 	Name    string
 	Deleted bool // the deleted accounts are meant, even if a living one has the name
+	Spam    bool // nothing is spared
 }
 
-func (CleanRooms) info() Info {
-	return Info{Kind: 30, Name: "cleanrooms", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited}
+func (c CleanRooms) info() Info {
+	info := Info{Kind: 30, Name: "cleanrooms", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited}
+	if c.Spam {
+		info.Level = Upkeep
+	}
+	return info
 }
 
-func (c CleanRooms) appendTo(b []byte) []byte { return appendFlag(appendText(b, c.Name), c.Deleted) }
+func (c CleanRooms) appendTo(b []byte) []byte {
+	return appendLater(appendFlag(appendText(b, c.Name), c.Deleted), byte(bit(c.Spam)))
+}
 
-func (CleanRooms) decode(r *reader) Command { return CleanRooms{Name: r.text(), Deleted: r.flag()} }
+func (CleanRooms) decode(r *reader) Command {
+	return CleanRooms{Name: r.text(), Deleted: r.flag(), Spam: r.later(1) != 0}
+}
 
 func (c CleanRooms) audit(out *Outcome) string {
 	whose := "abandoned rooms"
@@ -57,18 +69,28 @@ func (c CleanRooms) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchUser
 		return
 	}
-	archived := s.archiveWhere(cleanBatch, func(r *room) bool { return r.createdBy(bearers) })
+	spares, spared := x.at.Level >= Upkeep && !c.Spam, uint64(0)
+	archived := s.archiveWhere(cleanBatch, func(r *room) bool { return r.createdBy(bearers) && !(spares && r.isGroup()) })
 	var unwanted []*membership
 	for _, r := range s.rooms.all {
-		if len(unwanted) < cleanBatch && r.archived && len(r.members) > 0 && r.createdBy(bearers) {
+		switch {
+		case len(r.members) == 0 || !r.createdBy(bearers):
+		case spares && r.hasPrivateHistory():
+			spared += bit(r.isOpenGroup() || len(appendUnwanted(nil, r.members, bearers)) > 0)
+		case len(unwanted) < cleanBatch && r.archived:
 			unwanted = appendUnwanted(unwanted, r.members, bearers)
 		}
 	}
-	x.out.Result = Result{Seq: archived, Discarded: s.dismiss(x, unwanted, cleanBatch-int(archived), true)}
+	x.out.Result = Result{Seq: archived, Queued: spared, Discarded: s.dismiss(x, unwanted, cleanBatch-int(archived), true)}
 }
+
+// hasPrivateHistory says that the room has messages which a member loses for good by leaving. The notice of its creation does not count.
+func (r *room) hasPrivateHistory() bool { return r.isGroup() || r.private && r.thread.last > 1 }
 
 // LeaveRooms takes the caller out of the rooms to which an account has invited it, unless the caller has written there.
 // Result.Discarded counts them. One command does a bounded part of the work: repeat it until that is 0.
+//
+// From level Upkeep on the caller stays in open groups, which would close for everybody. Result.Queued counts those.
 type LeaveRooms struct {
 	// InvitedBy means every account that has or had this name. If it is empty, the caller leaves the archived rooms in which
 	// it has written nothing, however it got there.
@@ -91,6 +113,10 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		unwanted = appendUnwanted(nil, mine, bearers)
 	} else {
 		x.out.Result.Code = NoSuchUser
+	}
+	if all := len(unwanted); x.at.Level >= Upkeep {
+		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isOpenGroup() })
+		x.out.Result.Queued = uint64(all - len(unwanted))
 	}
 	x.out.Result.Discarded = s.dismiss(x, unwanted, cleanBatch, false)
 }

@@ -59,7 +59,7 @@ const (
 
 func (c ConfigureRoom) apply(s *State, x execution) {
 	r, caller := s.room(c.Room), x.caller()
-	if x.out.Result.Code = refuseConfiguring(r, caller, c.Op); x.out.Result.Code != OK {
+	if x.out.Result.Code = s.refuseConfiguring(r, caller, c.Op); x.out.Result.Code != OK {
 		return
 	}
 	name, oldNames := r.name, len(r.oldNames)
@@ -87,11 +87,11 @@ func (c ConfigureRoom) audit(out *Outcome) string {
 	return fmt.Sprintf("changed %s: %s", out.Name, out.Message.Body)
 }
 
-func refuseConfiguring(r *room, caller *account, op ConfigureOp) Code {
+func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code {
 	if r == nil || r.archived && op != UnarchiveRoom {
 		return NoSuchRoom
 	}
-	manages, member := r.managedBy(caller), r.member(caller) != nil
+	manages, member := s.manages(caller, r), r.member(caller) != nil
 	shares := op == ShareHistory || op == HideHistory
 	switch {
 	case !manages && !r.readableBy(caller):

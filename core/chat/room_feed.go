@@ -9,7 +9,7 @@ func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 	r := s.room(Where{Name: c.To})
 	switch out.Result.Code = s.refuseRoomSend(r, from, c); {
 	case out.Result.Code != OK:
-	case c.Placement != InThread && r.repliesOnly(from):
+	case c.Placement != InThread && s.repliesOnly(from, r):
 		out.Result = Result{Code: NotAllowed, Label: OwnersOnlyLabel}
 	default:
 		s.post(at, r, from, Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement}, out)

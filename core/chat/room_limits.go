@@ -74,7 +74,7 @@ func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
 		return s.refusedBy(limitJoined, TooManyRooms)
 	case invites && full(limitAddedPerson, user.rooms, byCaller):
 		return s.refusedBy(limitAddedPerson, TooManyRooms)
-	case invites && full(limitAddedRoom, r.members, byCaller) && !r.managedBy(caller):
+	case invites && full(limitAddedRoom, r.members, byCaller) && !s.manages(caller, r):
 		return s.refusedBy(limitAddedRoom, TooManyRooms)
 	case invites && s.reached(limitAdded, s.rooms.tallies[caller.uid].added):
 		return s.refusedBy(limitAdded, TooManyRooms)

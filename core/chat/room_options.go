@@ -54,7 +54,7 @@ func (SetRoomOption) decode(r *reader) Command {
 
 func (c SetRoomOption) apply(s *State, x execution) {
 	r, caller := s.room(c.Room), s.byUID(x.by())
-	if x.out.Result.Code = c.refuse(r, caller); x.out.Result.Code != OK {
+	if x.out.Result.Code = c.refuse(s, r, caller); x.out.Result.Code != OK {
 		return
 	}
 	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}
@@ -71,10 +71,10 @@ func (c SetRoomOption) apply(s *State, x execution) {
 }
 
 // refuse takes nil for an operator.
-func (c SetRoomOption) refuse(r *room, caller *account) Code {
+func (c SetRoomOption) refuse(s *State, r *room, caller *account) Code {
 	switch {
 	case c.Option == OwnersOnly && caller != nil:
-		return refuseConfiguring(r, caller, RenameRoom) // it needs the same rights
+		return s.refuseConfiguring(r, caller, RenameRoom) // it needs the same rights
 	case r == nil || r.archived || caller != nil && !r.readableBy(caller):
 		return NoSuchRoom
 	case c.Option != AutoJoin, caller != nil && !caller.admin, r.private, r.key == General && !c.On:
@@ -102,7 +102,9 @@ func (s *State) putRoomOption(r *room, o RoomOption, on bool) {
 }
 
 // repliesOnly says that OwnersOnly keeps an account from beginning messages.
-func (r *room) repliesOnly(a *account) bool { return r.options[OwnersOnly] && !r.managedBy(a) }
+func (s *State) repliesOnly(a *account, r *room) bool {
+	return r.options[OwnersOnly] && !s.manages(a, r)
+}
 
 // joinAsNewcomer puts a new account into #general, and then into the rooms with AutoJoin, by name.
 func (s *State) joinAsNewcomer(a *account) {

@@ -126,6 +126,8 @@ type RoomMember struct {
 	UID   UID
 	Name  string
 	Owner bool
+
+	Suspended bool
 }
 
 // Span says that an account may read a conversation from message First on.

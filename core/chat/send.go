@@ -167,6 +167,18 @@ func (s *State) send(at Stamp, d *device, c *Send, out *Outcome) {
 		Conversation: conv.id, Members: conv.uids(), Seq: m.Seq, Date: m.Date, Chain: m.Chain,
 		Sent: to.holder() != nil, Recreated: conv.recreated(from, m.Seq),
 	}
+	noteSuspended(at, to, &out.Result)
+}
+
+// noteSuspended tells the sender of a message that one of its recipients cannot read it.
+func noteSuspended(at Stamp, to *account, r *Result) {
+	if !to.suspended || at.Level < Upkeep || r.Code != OK {
+		return
+	}
+	if r.Label != "" {
+		r.Label += ","
+	}
+	r.Label += to.name
 }
 
 // recipient is the account now called name, nil if there is none.

@@ -190,7 +190,7 @@ func command(kind, x, y byte) Command {
 	}
 	if kind >= 120 {
 		return []Command{
-			LeaveRooms{name}, CleanRooms{name, y%2 == 0}, ByOperator{Seq: uint64(y % 4), Command: CleanRooms{Name: name}},
+			LeaveRooms{name}, CleanRooms{name, y%2 == 0, y%3 == 0}, ByOperator{Seq: uint64(y % 4), Command: CleanRooms{Name: name}},
 			ByOperator{Seq: uint64(y % 4), Command: Set{limitRules[x%byte(limitCount)].name, fmt.Sprint(y >> 2)}},
 		}[kind%4]
 	}

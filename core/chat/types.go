@@ -154,6 +154,7 @@ type Result struct {
 	Cursor uint64 // Login: the account cursor
 	Queued uint64 // Login: events above it
 
+	// After a Send to a person or a group, Label names the recipients who are suspended, with commas between them.
 	Label string // a refusal by a limit: its name and value, "max-rooms=1000". E_LOGGED_IN_ELSEWHERE: the device in use …
 	Since int64  // … and the date of its login
 

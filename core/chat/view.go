@@ -90,7 +90,7 @@ func (s *State) summary(v view) Summary {
 	if r := v.room; r != nil {
 		sum.Name, sum.Topic, sum.Members, sum.Private, sum.Archived = r.name, r.topic, len(r.members), r.private, r.archived
 		sum.Group, sum.SharedHistory = r.isGroup(), r.shared
-		sum.OwnersOnly, sum.AutoJoin, sum.RepliesOnly = r.options[OwnersOnly], r.options[AutoJoin], r.repliesOnly(v.viewer)
+		sum.OwnersOnly, sum.AutoJoin, sum.RepliesOnly = r.options[OwnersOnly], r.options[AutoJoin], s.repliesOnly(v.viewer, r)
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.count(t, v.mark())
@@ -216,13 +216,13 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	if w.ID == 0 && IsGroup(w.Name) {
 		_, r, _ = s.groupOf(a, w.Name)
 	}
-	if r == nil || !r.readableBy(a) && !r.managedBy(a) {
+	if r == nil || !r.readableBy(a) && !s.manages(a, r) {
 		return Summary{}, nil, NoSuchRoom
 	}
 	var list []RoomMember
 	byName := func(a, b *membership) int { return strings.Compare(a.account.key, b.account.key) }
 	for _, m := range slices.SortedFunc(slices.Values(r.members), byName) {
-		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner})
+		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner, m.account.suspended})
 	}
 	return s.summary(r.view(a)), list, OK
 }

@@ -107,6 +107,9 @@ func (r *Reply) lines() int {
 		return len(r.Accounts.Accounts)
 	case r.Rooms != nil:
 		return len(r.Rooms.Rooms)
+	case r.Belongings != nil:
+		b := r.Belongings
+		return len(b.Rooms) + len(b.Hooks) + len(b.Bots) + len(b.OtherBots) + len(b.Invites) + len(b.Devices)
 	case r.Settings != nil:
 		return len(r.Settings.Settings)
 	case r.Actions != nil:

@@ -274,6 +274,8 @@ type Reply struct {
 	Hooks *HookList // ListHooks
 
 	Choices *ChoiceList // ListChoices
+
+	Belongings *chat.Belongings // ListBelongings
 }
 
 // Page is a page of names in key order.

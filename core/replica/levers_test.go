@@ -298,6 +298,10 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.apply(ada, chat.CreateBot{Name: "ci", Hash: hookHash})
 			return a.do(ada, chat.ResetPassword{Name: "ci"})
 		}},
+		{"E_BAD_HANDOVER", true, nil, func(a *alone) replica.Reply {
+			admin := administrator(a)
+			return a.do(admin, chat.Offboard{Name: "bob", UID: a.do(admin, chat.Resume{Name: "bob"}).Result.UID, To: "nobody"})
+		}},
 		{"E_NO_SUCH_HOOK", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.RevokeHook{ID: 1}) }},
 		{"E_TOO_MANY_HOOKS", true, nil, func(a *alone) (r replica.Reply) {
 			ada := administrator(a)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -35,6 +36,11 @@ func program(cmd chat.Command) lin.Event {
 		return in(c.Room, lin.Event{Kind: lin.RoomCreateHook, Name: c.Name, Body: token(c.Hash)})
 	case chat.RevokeHook:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminRevokeHook, UID: min(uint64(c.ID), maxNumber)}
+	case chat.TakeHook:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminTakeHook, UID: min(uint64(c.ID), maxNumber), To: token(c.Hash)}
+	case chat.Offboard:
+		choices := either(c.EndHooks, "end-hooks ", "") + either(c.KeepTokens, "keep-tokens ", "") + either(c.ArchiveRooms, "archive-rooms", "")
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOffboard, Name: c.Name, UID: min(uint64(c.UID), maxNumber), To: c.To, Body: strings.TrimSpace(choices)}
 	case chat.CreateBot:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateBot, Name: c.Name, To: token(c.Hash)}
 	case chat.SetBotToken:

@@ -93,7 +93,7 @@ func administration(cmd chat.Command) lin.Event {
 	case chat.Set:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSet, Name: c.Name + "=" + c.Value}
 	case chat.CleanRooms:
-		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Deleted, lin.AdminCleanDeleted, lin.AdminClean), Name: c.Name}
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Deleted, lin.AdminCleanDeleted, lin.AdminClean), Name: c.Name, Body: either(c.Spam, "spam", "")}
 	case chat.LeaveRooms:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminLeaveRooms, Name: c.InvitedBy}
 	case chat.Resume:
@@ -271,6 +271,8 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 		e.UID = e.Pos
 	case op == lin.OpAdmin && uint64(res.Conversation) == e.Pos:
 		e.Room = e.Pos
+	case op == lin.OpAdmin:
+		e.Last = res.Queued // what cleaning up has spared
 	case op == lin.OpRoom:
 		e.Room, e.UID, e.Seq = uint64(res.Conversation), uint64(res.UID), res.Seq
 		if res.UID != 0 && res.Date != 0 && e.UID != e.Pos { // a change of members, and its notice

@@ -17,6 +17,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Accounts, err = DecodeAccounts(w.Accounts)
 	case w.Rooms != nil:
 		r.Rooms, err = DecodeRooms(w.Rooms)
+	case w.Belongings != nil:
+		r.Belongings, err = decodeBelongings(w.Belongings)
 	case w.People != nil:
 		r.People, err = decodePeople(w.People)
 	case w.Settings != nil:
@@ -81,7 +83,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	for _, a := range l.Accounts {
 		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended,
 			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
-			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed})
+			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder})
 	}
 	return w
 }
@@ -91,7 +93,8 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 	list, err := decodeEach("accounts", w.GetAccounts(), func(a *Account) (chat.Account, error) {
 		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(),
 			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated(), Guest: a.GetGuest(),
-			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed()}, text("name", a.GetName())
+			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(), TokenHolder: a.GetTokenHolder(),
+		}, errors.Join(text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()))
 	})
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
 }

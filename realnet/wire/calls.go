@@ -383,11 +383,11 @@ var callRows = slices.Concat([]*callRow{
 	),
 	call(
 		func(c chat.CleanRooms) *Call_CleanRooms {
-			return &Call_CleanRooms{&CleanRooms{Name: c.Name, Deleted: c.Deleted}}
+			return &Call_CleanRooms{&CleanRooms{Name: c.Name, Deleted: c.Deleted, Spam: c.Spam}}
 		},
 		func(w *Call) (chat.CleanRooms, error) {
 			m := w.GetCleanRooms()
-			return chat.CleanRooms{Name: m.GetName(), Deleted: m.GetDeleted()}, nil
+			return chat.CleanRooms{Name: m.GetName(), Deleted: m.GetDeleted(), Spam: m.GetSpam()}, nil
 		},
 		func(c chat.CleanRooms) error { return text("name", c.Name) },
 	),
@@ -420,7 +420,7 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows)
+}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows, departureRows)
 
 // rowsByType finds a row by any of its types.
 var rowsByType = func() map[reflect.Type]*callRow {

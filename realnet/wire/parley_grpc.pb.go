@@ -632,6 +632,7 @@ const (
 	Admin_Accounts_FullMethodName       = "/parley.v1.Admin/Accounts"
 	Admin_Invites_FullMethodName        = "/parley.v1.Admin/Invites"
 	Admin_Devices_FullMethodName        = "/parley.v1.Admin/Devices"
+	Admin_Belongings_FullMethodName     = "/parley.v1.Admin/Belongings"
 	Admin_Rooms_FullMethodName          = "/parley.v1.Admin/Rooms"
 	Admin_Upgrade_FullMethodName        = "/parley.v1.Admin/Upgrade"
 	Admin_Operate_FullMethodName        = "/parley.v1.Admin/Operate"
@@ -661,6 +662,7 @@ type AdminClient interface {
 	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error)
 	Invites(ctx context.Context, in *ListInvites, opts ...grpc.CallOption) (*InviteList, error)
 	Devices(ctx context.Context, in *ListDevices, opts ...grpc.CallOption) (*Reply, error)
+	Belongings(ctx context.Context, in *ListBelongings, opts ...grpc.CallOption) (*Reply, error)
 	Rooms(ctx context.Context, in *ListAllRooms, opts ...grpc.CallOption) (*RoomList, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error)
@@ -748,6 +750,16 @@ func (c *adminClient) Devices(ctx context.Context, in *ListDevices, opts ...grpc
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Reply)
 	err := c.cc.Invoke(ctx, Admin_Devices_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) Belongings(ctx context.Context, in *ListBelongings, opts ...grpc.CallOption) (*Reply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Reply)
+	err := c.cc.Invoke(ctx, Admin_Belongings_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -919,6 +931,7 @@ type AdminServer interface {
 	Accounts(context.Context, *AccountsRequest) (*AccountsReply, error)
 	Invites(context.Context, *ListInvites) (*InviteList, error)
 	Devices(context.Context, *ListDevices) (*Reply, error)
+	Belongings(context.Context, *ListBelongings) (*Reply, error)
 	Rooms(context.Context, *ListAllRooms) (*RoomList, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error)
@@ -967,6 +980,9 @@ func (UnimplementedAdminServer) Invites(context.Context, *ListInvites) (*InviteL
 }
 func (UnimplementedAdminServer) Devices(context.Context, *ListDevices) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Devices not implemented")
+}
+func (UnimplementedAdminServer) Belongings(context.Context, *ListBelongings) (*Reply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Belongings not implemented")
 }
 func (UnimplementedAdminServer) Rooms(context.Context, *ListAllRooms) (*RoomList, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rooms not implemented")
@@ -1107,6 +1123,24 @@ func _Admin_Devices_Handler(srv interface{}, ctx context.Context, dec func(inter
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServer).Devices(ctx, req.(*ListDevices))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_Belongings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListBelongings)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Belongings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Belongings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Belongings(ctx, req.(*ListBelongings))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1342,6 +1376,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Devices",
 			Handler:    _Admin_Devices_Handler,
+		},
+		{
+			MethodName: "Belongings",
+			Handler:    _Admin_Belongings_Handler,
 		},
 		{
 			MethodName: "Rooms",

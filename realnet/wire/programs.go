@@ -72,6 +72,7 @@ func encodeHooks(l *replica.HookList) *HookList {
 	for _, h := range l.Hooks {
 		w.Hooks = append(w.Hooks, &Hook{
 			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date, LastDate: h.LastDate,
+			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived,
 		})
 	}
 	return w
@@ -81,7 +82,7 @@ func decodeHooks(w *HookList) (*replica.HookList, error) {
 	list, err := decodeEach("webhooks", w.GetHooks(), func(m *Hook) (chat.Hook, error) {
 		h := chat.Hook{
 			ID: chat.UID(m.GetId()), Name: m.GetName(), Room: chat.ConversationID(m.GetRoom()), RoomName: m.GetRoomName(), Maker: m.GetMaker(),
-			Date: m.GetDate(), LastDate: m.GetLastDate(),
+			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(), RoomArchived: m.GetRoomArchived(),
 		}
 		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})
 	})

@@ -143,6 +143,8 @@ func (r *reader) reply() *Reply {
 			m.Actions = once(&in, m.Actions, &ActionList{})
 		case 290<<3 | block:
 			m.Hooks = once(&in, m.Hooks, &HookList{})
+		case 300<<3 | block:
+			m.Belongings = once(&in, m.Belongings, &Belongings{})
 		default:
 			in.odd = true
 		}

@@ -48,7 +48,7 @@ func encodeListing(l *replica.Listing) *Listing {
 		w.Conversations = append(w.Conversations, encodeSummary(&l.Conversations[i]))
 	}
 	for _, m := range l.Members {
-		w.Members = append(w.Members, &RoomMember{Uid: uint64(m.UID), Name: m.Name, Owner: m.Owner})
+		w.Members = append(w.Members, &RoomMember{Uid: uint64(m.UID), Name: m.Name, Owner: m.Owner, Suspended: m.Suspended})
 	}
 	return w
 }
@@ -72,7 +72,7 @@ func decodeListing(w *Listing) (*replica.Listing, error) {
 		if err := text("member name", m.GetName()); err != nil {
 			return nil, err
 		}
-		l.Members = append(l.Members, chat.RoomMember{UID: chat.UID(m.GetUid()), Name: m.GetName(), Owner: m.GetOwner()})
+		l.Members = append(l.Members, chat.RoomMember{UID: chat.UID(m.GetUid()), Name: m.GetName(), Owner: m.GetOwner(), Suspended: m.GetSuspended()})
 	}
 	return l, nil
 }

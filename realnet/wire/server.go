@@ -39,6 +39,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Choices = encodeChoices(r.Choices)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	w.Hooks = encodeHooks(r.Hooks)
+	w.Belongings = encodeBelongings(r.Belongings)
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}

@@ -138,6 +138,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Hooks != nil {
 		w.rare(290, m.Hooks)
 	}
+	if m.Belongings != nil {
+		w.rare(300, m.Belongings)
+	}
 	w.close(at)
 }
 

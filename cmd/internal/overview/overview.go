@@ -109,6 +109,8 @@ func State(a chat.Account) string {
 // Remark says what else is to be known of an account: that it is a bot, or was imported and has no password yet. Mostly it is empty.
 func Remark(a chat.Account) string {
 	switch {
+	case a.TokenHolder != "":
+		return "bot, token given to " + a.TokenHolder
 	case a.Bot && a.HasToken:
 		return "bot"
 	case a.Bot:
@@ -123,6 +125,14 @@ func Remark(a chat.Account) string {
 func TokenNote(name string) string {
 	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name
 }
+
+// SparedNote says what room clean has left alone.
+func SparedNote(n uint64) string {
+	return fmt.Sprintf("groups and private rooms that keep their members, who could not get the history back: %d. If they are spam, add --spam", n)
+}
+
+// SpamUsage describes that flag of room clean.
+const SpamUsage = "also close groups, and take people out of private rooms; they lose the history for good"
 
 // RoomName is the name by which commands reach a room. An archived one has given up its name, and needs its id.
 func RoomName(r chat.RoomOverview) string {

@@ -39,6 +39,9 @@ type Account struct {
 	directs []*Conversation // by id
 	rooms   []*Membership   // present ones, by the room's id
 
+	suspended   past[bool] // Suspended after each entry, while it lives
+	ownsNothing past[bool] // the same from level Upkeep on: it does not count as an owner
+
 	day, dayOfHooks writingDay
 	program         *Program   // nil: it is a person's
 	unclaimed       past[bool] // it was imported, and has no password
@@ -226,7 +229,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.setRole(a, false, false)
 	m.closeDevices(a, nil, chat.AccountDeleted)
 	m.setToken(a.program, chat.InviteHash{})
-	m.endHooks(func(p *Program) bool { return p.maker == a && a.Suspended })
+	m.endHooks(func(p *Program) bool { return p.Maker() == a && a.Suspended })
 	a.until, a.deletedOn = m.at.Index, m.at.Date
 	for _, v := range a.directs {
 		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {

@@ -25,6 +25,8 @@ type answer struct {
 	people   *replica.People
 	choices  *replica.ChoiceList
 	hooks    *replica.HookList
+
+	belongings *chat.Belongings
 }
 
 type identity struct {
@@ -70,6 +72,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return m.listing(a, list, q.Limit, pos), true
 	case replica.ListHooks:
 		return m.listHooks(a, q, pos), true
+	case replica.ListBelongings:
+		return m.belongings(a, q, pos), true
 	case replica.ListMembers:
 		return m.listMembers(a, q, pos), true
 	}
@@ -155,7 +159,8 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answe
 	list := filter(v.memberships, func(member *Membership) bool { return member.has(pos) })
 	slices.SortFunc(list, func(x, y *Membership) int { return strings.Compare(x.Account.key, y.Account.key) })
 	for _, member := range list {
-		want.listing.Members = append(want.listing.Members, chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos)})
+		want.listing.Members = append(want.listing.Members, chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos),
+			Suspended: member.Account.suspended.at(pos)})
 	}
 	return want
 }

@@ -37,6 +37,7 @@ type Model struct {
 	buckets       []chat.Bucket   // all that were set
 	push          webPush
 	olderRooms    bool  // below level Teams somebody joined a room, or a creator left
+	olderTokens   bool  // below level Upkeep an administrator got the token of a bot
 	commandLevel  uint8 // of the last command of a device: none of a lower level can follow
 	operatorSeq   uint64
 	warnings      map[string]string // the texts of open ones, by topic
@@ -148,6 +149,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	}
 	for _, a := range m.accounts {
 		a.online.set(e.Index, a.leaseHolder() != nil)
+		a.suspended.set(e.Index, a.Suspended && a.Lives())
+		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
 	}
 	m.compare(got)
 	m.compareFiles(got)
@@ -172,6 +175,9 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	default:
 		r = m.withinDay(d, e.Command, func() chat.Result { return m.execute(e, d, e.Command, got) })
 	}
+	if _, sends := e.Command.(chat.Send); sends && r.Code == chat.OK {
+		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
+	}
 	if d = m.Device(e.Device); d != nil && !d.fenced.now() && (!login || r.Code == chat.OK) {
 		d.leased = true
 		m.renew(d)
@@ -182,7 +188,7 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset,
-		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken:
+		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken, chat.Offboard:
 		return true
 	}
 	return false
@@ -307,6 +313,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.createHook(by, c)
 	case chat.RevokeHook:
 		return m.revokeHook(by, c)
+	case chat.TakeHook:
+		return m.takeHook(by, c)
+	case chat.Offboard:
+		return m.offboard(by, c)
 	case chat.CreateBot:
 		return m.createBot(c)
 	case chat.SetBotToken:

@@ -18,7 +18,7 @@ type Program struct {
 	Account *Account      // under which it writes. Only that of a bot lives
 	Room    *Conversation // of a webhook
 
-	maker    *Account
+	maker    past[*Account] // or who has taken the webhook over, or got the bot's token
 	date     int64
 	token    past[chat.InviteHash] // zero: it has none
 	lastDate past[int64]
@@ -131,7 +131,8 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 	}
 	m.observer.Met(coverage.HookCreated)
 	p := m.markProgram(m.addAuthor(c.Name), c.Hash)
-	p.Room, p.maker, p.date = v, by, m.at.Date
+	p.Room, p.date = v, m.at.Date
+	p.maker.set(m.at.Index, by)
 	m.want.action = when(!v.ownedBy(by, Now), "made the webhook "+c.Name)
 	r := m.notice(v, by, hookNotice+c.Name)
 	r.UID = p.Account.UID
@@ -163,10 +164,15 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
 	list := &replica.HookList{}
 	for _, p := range filter(m.Hooks(pos), func(p *Program) bool { return v == nil || p.Room == v }) {
 		m.observer.Met(coverage.HookListed)
-		list.Hooks = append(list.Hooks, chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
-			Maker: p.maker.shownName(pos), Date: p.date, LastDate: p.lastDate.at(pos)})
+		list.Hooks = append(list.Hooks, p.hook(pos))
 	}
 	return answer{hooks: list}
+}
+
+func (p *Program) hook(pos uint64) chat.Hook {
+	maker := p.maker.at(pos)
+	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos), Maker: maker.shownName(pos),
+		Date: p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos), RoomArchived: !p.Room.Active(pos)}
 }
 
 func (m *Model) createBot(c chat.CreateBot) chat.Result {
@@ -181,7 +187,7 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 		return refusal(chat.BadToken)
 	}
 	a := m.addAccount(c.Name)
-	m.markProgram(a, c.Hash)
+	m.noteHolder(m.markProgram(a, c.Hash))
 	m.want.action = "made the bot " + a.Name
 	return chat.Result{UID: a.UID, Recreated: a.recreated}
 }
@@ -197,7 +203,9 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 		return refusal(chat.BadToken)
 	default:
 		m.observer.Met(coverage.BotTokenReplaced)
-		m.setToken(a.program, c.Hash)
+		if m.setToken(a.program, c.Hash); a.HasToken(Now) {
+			m.noteHolder(a.program)
+		}
 		m.resetPassword(a)
 		m.want.action = cmp.Or(when(a.program.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name
 	}
@@ -225,7 +233,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, got chat.Result) chat.Result {
 	}
 	answerable, spent := p.Account, &p.Account.day
 	if p.Room != nil {
-		answerable, spent = p.maker, &p.maker.dayOfHooks
+		answerable, spent = p.Maker(), &p.Maker().dayOfHooks
 	}
 	r := refusal(chat.Suspended)
 	if !answerable.Suspended {

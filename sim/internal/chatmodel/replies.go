@@ -194,7 +194,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
 		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
-		(r.Listing == nil) != (want.listing == nil), (r.Identity == nil) != (want.identity == nil):
+		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
 		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
@@ -209,6 +209,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:
 		return listsDiffer(r.Choices.List, want.choices.List, fields)
+	case r.Belongings != nil:
+		return belongingsDifference(r.Belongings, want.belongings)
 	case r.People != nil:
 		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields), differ(r.People.More, want.people.More, moreText))
 	case r.Thread != nil:

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -124,7 +123,7 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 	case appoints && v.Member(user, Now) == nil:
 		return refusal(chat.NotMember)
 	case v.archived.now(), appoints && v.Member(user, Now).Owner():
-	case first(v.Members, (*Membership).Owner) != nil:
+	case len(m.owners(v, Now)) > 0:
 		return refusal(chat.NotAllowed)
 	case appoints:
 		m.setOwner(v.Member(user, Now), true)
@@ -166,41 +165,33 @@ func (m *Model) devicesDifference(from *Device, q replica.ListDevices, got *repl
 	return cmp.Or(differ(got.Name, a.Name, fields), listsDiffer(got.Devices, want, fields))
 }
 
-// accountsDifference leaves out suspensions, for the same reason.
 func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, pos uint64) *difference {
 	var want []chat.Account
-	for i, name := range m.names(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
+	for _, name := range m.names(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
 		a := m.Named(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos), Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
-			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos)})
-		if i < len(got) {
-			want[i].Suspended = got[i].Suspended
-		}
+			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos),
+			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
 	}
 	return listsDiffer(got, want, fields)
 }
 
 func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview, pos uint64) *difference {
-	type line struct {
-		ID                chat.ConversationID
-		Name, Owners      string
-		Members           int
-		Private, Archived bool
-		RetentionSec      int64
-		Importing         bool
-	}
-	var is, want []line
-	for _, r := range got {
-		is = append(is, line{r.ID, r.Name, strings.Join(r.Owners, " "), r.Members, r.Private, r.Archived, r.RetentionSec, r.Importing})
-	}
+	var want []chat.RoomOverview
 	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.ID > q.After && v.isRoom(pos) && !v.Deleted(pos) }) {
-		members := filter(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil })
-		var owners []string
-		for _, a := range filter(members, func(a *Account) bool { return v.Member(a, pos).owner.at(pos) }) {
-			owners = append(owners, a.Name)
-		}
-		want = append(want, line{v.ID, v.name.at(pos), strings.Join(owners[:min(len(owners), 5)], " "), len(members), v.Private || v.IsDirect(), !v.Active(pos),
-			v.retention.at(pos), v.Importing(pos)})
+		want = append(want, m.overview(v, nil, pos))
 	}
-	return listsDiffer(is, want, fields)
+	return listsDifferBy(func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }, got, want, fields)
+}
+
+// overview leaves one account out of the owners, unless that is nil.
+func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
+	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil }),
+		Private: v.Private || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos), Importing: v.Importing(pos)}
+	for _, a := range m.owners(v, pos) {
+		if a != but && len(r.Owners) < 5 {
+			r.Owners = append(r.Owners, a.Name)
+		}
+	}
+	return r
 }

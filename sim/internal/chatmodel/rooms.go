@@ -33,7 +33,9 @@ func (v *Conversation) Active(pos uint64) bool {
 // ManagedBy says that an account is an owner at a position, or an administrator while the room has no owner. Nobody
 // manages a group.
 func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
-	owners := filter(v.memberships, func(member *Membership) bool { return member.has(pos) && member.owner.at(pos) })
+	owners := filter(v.memberships, func(member *Membership) bool {
+		return member.has(pos) && member.owner.at(pos) && !member.Account.ownsNothing.at(pos)
+	})
 	return len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos) || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
@@ -315,8 +317,14 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 		return refusal(chat.NoSuchUser)
 	}
 	theirs := func(v *Conversation) bool { return v.createdBy(meant) }
-	r.Seq = m.archiveAll(theirs)
+	spares := m.at.Level >= chat.Upkeep && !c.Spam
+	r.Seq = m.archiveAll(func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
 	for _, v := range filter(m.rooms, theirs) {
+		if spares && (v.IsGroup() || v.Private && v.Last() > 1) {
+			reader := first(v.Members, func(member *Membership) bool { return member.invitedBy(meant) && !member.hasWritten() })
+			r.Queued += when(v.Active(Now) || reader != nil, uint64(1))
+			continue
+		}
 		r.Discarded += m.dismissSilent(v.Members, true, func(member *Membership) bool { return member.invitedBy(meant) })
 	}
 	return r
@@ -327,8 +335,12 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 	if c.InvitedBy != "" && len(meant) == 0 && !by.Guest() {
 		return refusal(chat.NoSuchUser)
 	}
-	return chat.Result{Discarded: m.dismissSilent(by.rooms, false, func(member *Membership) bool {
-		return member.invitedBy(meant) || c.InvitedBy == "" && !member.In.Active(Now)
+	stays := func(member *Membership) bool {
+		return m.at.Level >= chat.Upkeep && member.In.IsGroup() && member.In.Active(Now)
+	}
+	spared := count(by.rooms, func(member *Membership) bool { return stays(member) && member.invitedBy(meant) && !member.hasWritten() })
+	return chat.Result{Queued: uint64(spared), Discarded: m.dismissSilent(by.rooms, false, func(member *Membership) bool {
+		return member.invitedBy(meant) && !stays(member) || c.InvitedBy == "" && !member.In.Active(Now)
 	})}
 }
 

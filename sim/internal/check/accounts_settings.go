@@ -28,13 +28,13 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.SetPassword:
 		l.passwords[uid] = append(l.passwords[uid], Password{c.Hash[len(OperatorSalt):], e.Index})
 		call.Kind, call.Name = lin.AdminReset, c.Name
-	case chat.CleanRooms, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite:
+	case chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite:
 		words := describe.Call(c)
 		call.Kind, call.Name, call.To, call.Room = words.Kind, words.Name, words.To, words.Room
-	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention:
+	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.Offboard:
 		call = describe.Call(c)
 		call.Dev, call.Dseq = lin.Operator, seq
-	case chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport:
+	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport:
 		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) { // it has made no account
 			return
 		}

@@ -55,6 +55,12 @@ func (k *Checks) programApplied(a Applied) {
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
 	case chat.SetBotToken:
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
+	case chat.Offboard:
+		for _, bot := range l.Model.Accounts() {
+			if at := uint64(a.Entry.Index); bot.Lives() && bot.HasToken(at-1) && !bot.HasToken(at) {
+				l.passwords[bot.UID] = append(l.passwords[bot.UID], Password{"", a.Entry.Index})
+			}
+		}
 	case chat.Post:
 		if l.Model.MessageOf(uint64(a.Entry.Index)) == nil {
 			return

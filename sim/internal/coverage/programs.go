@@ -27,10 +27,14 @@ const (
 	HookPosted       plan.Mark = "post of a webhook stored"
 	BotPosted        plan.Mark = "post of a bot stored"
 	PostRefusedInLog plan.Mark = "post refused by its entry"
+
+	RoomHandedOver      plan.Mark = "room handed over at a departure"
+	HookHandedOver      plan.Mark = "webhook handed over at a departure"
+	LeaversTokenRevoked plan.Mark = "token of a bot revoked at a departure"
 )
 
 var programMarks = []plan.Mark{
 	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported, RoomImported, GroupImported,
 	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated, HookRevoked, HookListed,
-	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, PostRefusedInLog,
+	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
 }

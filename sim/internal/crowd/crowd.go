@@ -119,7 +119,7 @@ func (c *crowd) furtherMoves() []func(name string) {
 		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
 		c.changeSubscription, c.chooseNotifications, c.answerAlert,
 		c.useOptions, c.useOptions,
-		c.useHook, c.useBot,
+		c.useHook, c.useBot, c.depart, c.cleanUpReaders,
 		c.importAccounts, c.importConversation, c.importConversation,
 	}
 }

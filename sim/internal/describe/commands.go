@@ -68,6 +68,10 @@ func Command(c chat.Command) string {
 			return fmt.Sprintf("make %q an administrator", c.Name)
 		}
 		return fmt.Sprintf("make %q a %s", c.Name, either(c.Guest, "guest", "member"))
+	case chat.Offboard:
+		return fmt.Sprintf("offboard %q, hand over to %q %s", c.Name, c.To, Call(c).Body)
+	case chat.TakeHook:
+		return fmt.Sprintf("take over webhook %d%s", c.ID, either(c.Hash == chat.InviteHash{}, "", " with a new token"))
 	case chat.Suspend:
 		return fmt.Sprintf("suspend %q", c.Name)
 	case chat.Set:
@@ -112,7 +116,7 @@ func roomCommand(cmd chat.Command) string {
 	case chat.MarkRead:
 		return fmt.Sprintf("move the read mark of %s to %d", where(c.In), c.Seq)
 	case chat.CleanRooms:
-		return fmt.Sprintf("clean up the rooms of %q", c.Name)
+		return fmt.Sprintf("clean up the rooms of %q", c.Name) + either(c.Spam, " as spam", "")
 	case chat.LeaveRooms:
 		return fmt.Sprintf("leave the rooms that %q has invited to", c.InvitedBy)
 	}
@@ -301,6 +305,8 @@ func Query(q replica.Query) string {
 		return "list the reports"
 	case replica.ListActions:
 		return "list the record of actions"
+	case replica.ListBelongings:
+		return fmt.Sprintf("list what %q leaves behind", q.Name)
 	case replica.ListHooks:
 		return "list the webhooks of " + either(q.Room == chat.Where{}, "all rooms", where(q.Room))
 	case replica.Post:

@@ -68,7 +68,7 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 0:
 		c.Send(chat.LeaveRooms{InvitedBy: whom})
 	case isAdmin(c):
-		c.Send(chat.CleanRooms{Name: whom})
+		c.Send(chat.CleanRooms{Name: whom, Spam: model(c).Level() >= chat.Upkeep && r.UpTo(2) == 0})
 	default:
 		askServer(c.World, r, chat.CleanRooms{Name: whom, Deleted: r.UpTo(6) == 0})
 	}

@@ -60,6 +60,7 @@ func Features() []world.Feature {
 		world.Collisions(),
 		jobsFeature(),
 		optionsFeature(),
+		departuresFeature(),
 	}
 }
 

@@ -72,6 +72,9 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 	if news := p.Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
 		s.Note("%s", news)
 	}
+	if r.Result.Label != "" && !s.Settings.JSON {
+		s.Note("%s", render.Suspended(r.Result.Label))
+	}
 	line := p.Sent(render.NameIn(to, &r), "")
 	if p.People && sent.Placement != chat.InConversation {
 		line += p.InReplyTo(sent.ReplyTo, sent.Placement, nil)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 )
@@ -33,6 +34,14 @@ func (d *Dialogue) Logout(Call) []Action { return d.work(logout{}) }
 func (d *Dialogue) Delete(Call) []Action {
 	d.mode, d.erases = atConfirm, false
 	return nil
+}
+
+// RunAndDelete is Delete after a job that warns. A pipe has its answer ready, so there the job is left out.
+func (d *Dialogue) RunAndDelete(warn cluster.Job, c Call) []Action {
+	if !d.terminal {
+		return d.Delete(c)
+	}
+	return d.work(runJob{warn, func(d *Dialogue) []Action { return d.Delete(c) }})
 }
 
 // Passwd is \passwd.

@@ -151,7 +151,10 @@ func (d *Dialogue) answered(in sendDone) []Action {
 		acts = append(acts, d.settled()...)
 	case d.terminal && toOneself(r): // a note to oneself comes from the feed
 	default:
-		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l), render.SentObject(l.to, in.reply).Placed(l.replyTo, l.placement)), d.presence(l.to, r.Sent))
+		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l), render.SentObject(l.to, in.reply).Placed(l.replyTo, l.placement)), d.presence(l.to, r.Sent || r.Label != ""))
+	}
+	if r.Label != "" {
+		acts = append(acts, note{render.Suspended(r.Label)})
 	}
 	return append(acts, d.shown(others)...)
 }

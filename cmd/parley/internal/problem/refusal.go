@@ -140,6 +140,7 @@ var sentences = map[string]sentence{
 	"E_NOT_CONFIRMED":    {exit.Data, "the room has another name now: nothing was changed", "parley room list --all shows the names"},
 	"E_BAD_RETENTION":    {exit.Data, "the cluster does not take that retention", "give 1 to 36500 days, or off"},
 
+	"E_BAD_HANDOVER":   {exit.Refused, "--to needs another member or administrator, who is not suspended and not a bot", "parley user list shows the accounts"},
 	"E_NO_SUCH_HOOK":   {exit.NoSuch, "there is no such webhook, or it is revoked", "parley hook list {conv} shows those of a room"},
 	"E_TOO_MANY_HOOKS": {exit.Refused, "there are too many webhooks", "revoke one first; parley hook list {conv} shows those of this room"},
 	"E_BAD_TOKEN":      {exit.Data, "the cluster does not take that token", "run the command again: it draws another one"},

@@ -48,6 +48,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "invite revoke " + c.Hash.ID(), problem.Details{}
 	case chat.SetRole:
 		return "user role " + c.Name, problem.Details{}
+	case chat.Offboard:
+		return "user offboard " + c.Name, problem.Details{}
 	case chat.Suspend:
 		return "user suspend " + c.Name, problem.Details{}
 	case chat.Resume:

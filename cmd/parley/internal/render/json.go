@@ -96,6 +96,8 @@ type MemberJSON struct {
 	Name string `json:"name"`
 	UID  uint64 `json:"uid"`
 	Role string `json:"role"`
+
+	Suspended bool `json:"suspended,omitempty"`
 }
 
 // UnreadJSON says how much of a conversation is unread.
@@ -137,6 +139,7 @@ type ReceiptJSON struct {
 	Body  string `json:"body,omitempty"`
 
 	Recreated string `json:"recreated,omitempty"` // the first to this account; an earlier one of that name ended then
+	Suspended string `json:"suspended,omitempty"` // the recipients who are, with commas between them
 
 	Thread uint64 `json:"thread,omitempty"` // the root of the thread that it is about
 	Also   bool   `json:"also,omitempty"`   // a reply is shown in the conversation as well
@@ -303,7 +306,7 @@ func SentObject(to string, r replica.Reply) ReceiptJSON {
 		state = "sent"
 	}
 	j := ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: format.Address(NameIn(to, &r)), Seq: r.Result.Seq,
-		At: TimeJSON(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:])}
+		At: TimeJSON(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:]), Suspended: r.Result.Label}
 	if date := r.Result.Recreated; date != 0 {
 		j.Recreated = TimeJSON(date)
 	}

@@ -244,3 +244,11 @@ var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
 	chat.OwnerEvent:   {"role set", "owner", "you are now an owner of"},
 	chat.MemberEvent:  {"role set", "member", "you are no longer an owner of"},
 }
+
+// Suspended says that some recipients cannot read a message. names is the Label of its result.
+func Suspended(names string) string {
+	if strings.Contains(names, ",") {
+		return safe.Text(strings.ReplaceAll(names, ",", ", ")) + " are suspended, and cannot read this"
+	}
+	return safe.Text(names) + " is suspended, and cannot read this"
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -267,7 +268,7 @@ reactions and files are erased for everybody. That asks for your name; a script 
 			defer s.Close()
 			if erase {
 				_, err = confirmed(cmd.Context(), s, planOwnErasure, cluster.Consent{Name: name})
-			} else if !yes {
+			} else if noteAll(s, consequences(cmd.Context(), s, s.Profile.Device.Account, departure.Deletion)); !yes {
 				err = confirmDelete(s)
 			}
 			if err != nil {

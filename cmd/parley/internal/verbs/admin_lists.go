@@ -34,6 +34,8 @@ type userJSON struct {
 	Bot       bool `json:"bot,omitempty"`
 	HasToken  bool `json:"has_token,omitempty"`
 	Unclaimed bool `json:"unclaimed,omitempty"`
+
+	TokenHolder string `json:"token_holder,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -70,8 +72,8 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 		}
 		for _, a := range page.Accounts {
 			if wanted(a) {
-				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed}
-				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, overview.Remark(a))))
+				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder}
+				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(overview.Remark(a)))))
 			}
 		}
 		if q.From = page.Next; q.From == "" {

@@ -25,7 +25,7 @@ var botVerbs = []verb{
 The bot logs in with it, in the place of a password. It begins in no room: parley room invite ROOM NAME adds it.
 
 After exit code 75 the token is printed all the same, and works once parley outbox retry has succeeded.`)},
-	{use: "bot list", short: "Print the bots, and which of them have no token", command: listBotsCommand},
+	{use: "bot list", short: "Print the bots, and who got their tokens", command: listBotsCommand},
 	{use: "bot token NAME", short: "Print a new token for a bot; the old one ends", arguments: []argument{argPerson}, command: botCommand(replaceToken,
 		"Give a bot a new token, and print it. The old one stops working, and the bot is logged out everywhere.")},
 	{use: "bot revoke NAME", short: "End a bot's token, and log it out everywhere", arguments: []argument{argPerson}, command: botCommand(revokeToken,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -22,15 +23,17 @@ type cleanedJSON struct {
 	Rooms       uint64 `json:"rooms"`       // archived
 	Memberships uint64 `json:"memberships"` // ended
 	Pos         uint64 `json:"pos"`
+	Spared      uint64 `json:"spared,omitempty"` // groups and private rooms that keep their members
 }
 
 func cleanRoomsCommand(a *app.App) *cobra.Command {
-	var deleted, abandoned, yes bool
+	var deleted, abandoned, spam, yes bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Archive all rooms that NAME has created, also after that account is deleted. Those whom NAME has invited and
 who have written nothing there are taken out. No message is removed. To undo it, each room must be unarchived,
-and its people invited again.`,
+and its people invited again. From feature level 8 on, groups stay open and private rooms keep their members,
+unless you add --spam. For a colleague who leaves, see parley user offboard.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name, err := nameOrFlag(cmd, list, abandoned, "--abandoned")
 			if err != nil {
@@ -39,13 +42,14 @@ and its people invited again.`,
 			if !yes {
 				return &problem.Error{Exit: exit.Usage, Text: "cleaning up rooms can be undone only room by room", Hint: "add --yes to do it"}
 			}
-			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted}, name, func(did cleanedJSON) string {
+			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted, Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {
 				return fmt.Sprintf("Archived %s, and ended %s.", format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
 			}))
 		},
 	}
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
 	cmd.Flags().BoolVar(&abandoned, "abandoned", false, "instead of NAME: the rooms without members whose creator is deleted or not known")
+	cmd.Flags().BoolVar(&spam, "spam", false, overview.SpamUsage)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm this, although it is hard to undo")
 	return cmd
 }
@@ -55,19 +59,24 @@ func leaveRoomsCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Leave all rooms to which NAME has invited you, also after that account is deleted. You stay in those in which you
-have written. To get back into a private room you need a new invitation. parley block NAME stops further invitations.`,
+have written, and in groups. To get back into a private room you need a new invitation, which may not bring its
+history back. parley block NAME stops further invitations.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name, err := nameOrFlag(cmd, list, archived, "--archived")
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a, cleanUp(chat.LeaveRooms{InvitedBy: name}, name, func(did cleanedJSON) string {
+			return runSingle(cmd.Context(), a, cleanUp(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
 				return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
 			}))
 		},
 	}
 	cmd.Flags().BoolVar(&archived, "archived", false, "instead of NAME: the archived rooms in which you have written nothing")
 	return cmd
+}
+
+func stayedNote(groups uint64) string {
+	return "you stay in " + format.Count(groups, "group") + ", because a group would close for everybody. You can mute it instead"
 }
 
 // nameOrFlag gives the one argument, or nothing if a flag takes its place.
@@ -83,7 +92,7 @@ func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (strin
 }
 
 // cleanUp repeats a command until it has nothing left to do.
-func cleanUp(cmd chat.Command, name string, words func(cleanedJSON) string) cluster.Job {
+func cleanUp(cmd chat.Command, name string, spared func(uint64) string, words func(cleanedJSON) string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		did := cleanedJSON{V: 1, T: "cleaned"}
 		for {
@@ -93,8 +102,12 @@ func cleanUp(cmd chat.Command, name string, words func(cleanedJSON) string) clus
 			}
 			r := &reply.Result
 			did.Rooms, did.Memberships, did.Pos = did.Rooms+r.Seq, did.Memberships+r.Discarded, uint64(reply.Pos.Index)
-			if r.Seq+r.Discarded == 0 {
-				return cluster.Decided(reply, did, words(did)), nil
+			if did.Spared = r.Queued; r.Seq+r.Discarded == 0 {
+				result := cluster.Decided(reply, did, words(did))
+				if did.Spared > 0 {
+					result.Notes = []string{spared(did.Spared)}
+				}
+				return result, nil
 			}
 		}
 	}

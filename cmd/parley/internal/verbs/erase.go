@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
@@ -240,6 +241,9 @@ func planErasure(name string, deleted bool) cluster.Planner {
 				warning = append(warning, "An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
 			}
 		}
+		if !deleted {
+			warning = append(warning, consequences(ctx, s, name, departure.Erasure)...)
+		}
 		again := p.Name
 		if deleted { // the name alone would mean an earlier account, once this one is erased
 			again = fmt.Sprintf("%s:%d", p.Name, p.UID)
@@ -262,7 +266,7 @@ func eraseUser(p chat.Preview) cluster.Job {
 // typedDelete is \delete. A line that may mean --erase is never taken for a plain deletion, after which only an administrator could erase.
 func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
-		return d.Delete(c)
+		return d.RunAndDelete(warnOfOwnDeletion, c)
 	}
 	words, given := cutConsent(c.Rest)
 	if !slices.Equal(words, []string{"--erase"}) {
@@ -274,7 +278,10 @@ func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 // planOwnErasure has no job: the password is asked for next.
 func planOwnErasure(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
 	_, err := erasureRules(ctx, s) // an older server says so before anything is asked
+	if err != nil {
+		return cluster.Plan{}, err
+	}
 	name := s.Profile.Device.Account
-	return cluster.Plan{Name: name, Warning: []string{fmt.Sprintf(
-		"This deletes your account %s, and erases its profile and all its messages, reactions and files for everybody. It cannot be undone.", safe.Text(name))}}, err
+	return cluster.Plan{Name: name, Warning: append(consequences(ctx, s, name, departure.Erasure), fmt.Sprintf(
+		"This deletes your account %s, and erases its profile and all its messages, reactions and files for everybody. It cannot be undone.", safe.Text(name)))}, nil
 }

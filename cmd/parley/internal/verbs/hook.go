@@ -31,10 +31,11 @@ import (
 // hookVerbs are the rows of the table for incoming webhooks.
 var hookVerbs = []verb{
 	{use: "hook", short: "For owners: let programs write to a room with an HTTP request", group: groupMessages, command: parentCommand,
-		line: `\hook WHAT [NAME]`, help: "its webhooks; WHAT: create, list or revoke", section: linemode.InRoom,
-		words: []string{"create", "list", "revoke"}, typed: typedHook},
+		line: `\hook WHAT [NAME]`, help: "its webhooks; WHAT: create, list, take or revoke", section: linemode.InRoom,
+		words: []string{"create", "list", "take", "revoke"}, typed: typedHook},
 	{use: "hook create ROOM [NAME]", short: "Make a webhook, and print its URL", arguments: []argument{argRoom}, command: createHookCommand},
 	{use: "hook list [ROOM]", short: "Print a room's webhooks; for administrators, without ROOM, all", arguments: []argument{argRoom}, command: listHooksCommand},
+	{use: "hook take ROOM [ID|NAME]", short: "Take a webhook over from its maker, with the same URL or a new one", arguments: []argument{argRoom}, command: takeHookCommand},
 	{use: "hook revoke ROOM [ID|NAME]", short: "End a webhook; its messages stay", arguments: []argument{argRoom}, command: revokeHookCommand},
 }
 
@@ -44,7 +45,7 @@ const defaultHookName = "webhook"
 type hookJSON struct {
 	V      int      `json:"v"`
 	T      string   `json:"t"`     // hook
-	State  string   `json:"state"` // active, created, revoked; pending: nobody knows yet whether it is created
+	State  string   `json:"state"` // active, stopped, created, taken, revoked; pending: nobody knows yet whether its URL works
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
 	Conv   string   `json:"conv"`
@@ -53,6 +54,7 @@ type hookJSON struct {
 	UsedAt string   `json:"used_at,omitempty"`
 	URL    string   `json:"url,omitempty"`
 	Pos    uint64   `json:"pos,omitempty"`
+	Why    string   `json:"why,omitempty"` // it is stopped
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
@@ -102,7 +104,7 @@ parley outbox retry has succeeded.`
 
 func listHooksCommand(a *app.App) *cobra.Command {
 	cmd := hookJob(listHooks).command(a, 0, 1)
-	cmd.Long = "Print each webhook's id, name, room and maker, and when it was made and last used. The cluster does not have the URLs."
+	cmd.Long = "Print each webhook's id, name, room and maker, when it was made and last used, and why it is stopped, if it is.\nThe cluster does not have the URLs."
 	return cmd
 }
 
@@ -113,6 +115,17 @@ func revokeHookCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
+func takeHookCommand(a *app.App) *cobra.Command {
+	var newURL bool
+	cmd := hookJob(func(room chat.Where, which string) cluster.Job { return takeHook(newURL)(room, which) }).command(a, 1, 2)
+	cmd.Long = `Become the maker of a webhook, so that it works although its earlier maker is suspended. Owners of the room and
+administrators may. With --new-url the old URL stops working, and the new one is printed, only now. For that you
+must be a member if the room is private.`
+	cmd.Example = "  parley hook take ops alerts\n  url=$(parley hook take ops alerts --new-url)"
+	cmd.Flags().BoolVar(&newURL, "new-url", false, "replace the URL, which the earlier maker may know")
+	return cmd
+}
+
 // typedHook takes the room from any place in the line, or else from the prompt.
 func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, room := strings.Fields(c.Rest), d.Conversation()
@@ -120,12 +133,13 @@ func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		room = words[i]
 		words = slices.Delete(words, i, i+1)
 	}
+	words, newURL := cutFlag(words, "--new-url")
 	if len(words) == 0 {
 		words = []string{"list"}
 	}
-	job := map[string]hookJob{"create": createHook, "list": listHooks, "revoke": revokeHook}[words[0]]
-	if job == nil || !chat.IsRoom(room) || len(words) > 2 || len(words) == 2 && words[0] == "list" {
-		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM or \hook revoke #ROOM [ID|NAME]`)
+	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL), "revoke": revokeHook}[words[0]]
+	if job == nil || !chat.IsRoom(room) || len(words) > 2 || len(words) == 2 && words[0] == "list" || newURL && words[0] != "take" {
+		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM, \hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.with(append([]string{room}, words[1:]...))
 	if err != nil {
@@ -140,29 +154,40 @@ func createHook(room chat.Where, name string) cluster.Job {
 			if _, err := askHooks(ctx, s, room); err != nil { // an older cluster and a missing right are told before a missing page
 				return r, err
 			}
-			page, err := hookPage(ctx, s)
+			address, hash, err := drawURL(ctx, s)
 			if err != nil {
 				return r, err
 			}
-			token, hash := trust.NewToken()
 			reply, err := s.Decide(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash}, problem.Details{Name: name, Room: room.Name})
-			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name, URL: page + "/hooks/" + token, Pos: uint64(reply.Pos.Index)}
-			switch {
-			case isUnsettled(err):
-				made.State, made.Pos, r.Failed = "pending", 0, err
-				r.Notes = []string{"keep this URL: it works once the command is settled"}
-			case err != nil:
-				return r, err
-			default:
-				r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now", safe.Text(room.Name), name)}
-			}
-			if onOneMachine(page) {
-				r.Notes = append(r.Notes, "the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
-			}
-			r.Add(made, safe.Text(made.URL)) // no Pos: --quiet prints it too
-			return r, nil
+			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name, URL: address, Pos: uint64(reply.Pos.Index)}
+			return showURL(made, err)
 		}
 	})
+}
+
+// drawURL makes a webhook's URL, and the hash of its token.
+func drawURL(ctx context.Context, s *cluster.Session) (string, chat.InviteHash, error) {
+	page, err := hookPage(ctx, s)
+	token, hash := trust.NewToken()
+	return page + "/hooks/" + token, hash, err
+}
+
+// showURL is the result of a command that gives a webhook a URL, and has ended with err.
+func showURL(made hookJSON, err error) (r cluster.JobResult, _ error) {
+	switch {
+	case isUnsettled(err):
+		made.State, made.Pos, r.Failed = "pending", 0, err
+		r.Notes = []string{"keep this URL: it works once the command is settled"}
+	case err != nil:
+		return r, err
+	default:
+		r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now", safe.Text(made.Conv), safe.Text(made.Name))}
+	}
+	if onOneMachine(made.URL) {
+		r.Notes = append(r.Notes, "the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
+	}
+	r.Add(made, safe.Text(made.URL)) // no Pos: --quiet prints it too
+	return r, nil
 }
 
 // isUnsettled reports whether a command stays in the outbox, and may yet be applied. The outbox has only the hash of a token, so
@@ -219,14 +244,24 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		hooks, err := askHooks(ctx, s, room)
 		var rows [][]string
 		for _, h := range hooks {
-			used := "never used"
+			used, stopped := "never used", whyStopped(h)
+			if stopped != "" {
+				stopped = "stopped: " + stopped
+			}
 			if h.LastDate != 0 {
 				used = "last used " + format.Clock(h.LastDate)
 			}
-			rows = append(rows, []string{fmt.Sprint(h.ID), safe.Text(h.Name), safe.Text(h.RoomName), "by " + safe.Text(h.Maker), "since " + format.Day(h.Date), used})
+			rows = append(rows, []string{fmt.Sprint(h.ID), safe.Text(h.Name), safe.Text(h.RoomName), "by " + safe.Text(h.Maker), "since " + format.Day(h.Date), used, stopped})
 		}
 		for i, line := range overview.Table(rows) {
-			r.Add(hookObject(hooks[i], "active"), line)
+			listed := hookObject(hooks[i], "active")
+			if listed.Why = whyStopped(hooks[i]); listed.Why != "" {
+				listed.State = "stopped"
+			}
+			r.Add(listed, line)
+		}
+		if slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }) {
+			r.Notes = []string{"to take a webhook over from a suspended maker: parley hook take ROOM ID"}
 		}
 		if len(hooks) == 0 {
 			r.Notes = []string{"no webhooks"}
@@ -235,15 +270,58 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 	}
 }
 
+func whyStopped(h chat.Hook) string {
+	switch {
+	case h.RoomArchived:
+		return "room archived"
+	case h.MakerSuspended:
+		return "maker suspended"
+	}
+	return ""
+}
+
+// askHook looks up the webhook that a command is to change.
+func askHook(ctx context.Context, s *cluster.Session, room chat.Where, which string) (chat.Hook, error) {
+	sameHistory := s.SameHistory()
+	hooks, err := askHooks(ctx, s, room)
+	if err != nil {
+		return chat.Hook{}, err
+	}
+	h, err := findHook(hooks, room, which)
+	return h, cmp.Or(err, sameHistory())
+}
+
+func takeHook(newURL bool) hookJob {
+	return func(room chat.Where, which string) cluster.Job {
+		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+			h, err := askHook(ctx, s, room, which)
+			if err != nil {
+				return r, err
+			}
+			cmd, taken := chat.TakeHook{ID: h.ID}, hookObject(h, "taken")
+			if newURL {
+				if taken.URL, cmd.Hash, err = drawURL(ctx, s); err != nil {
+					return r, err
+				}
+			}
+			reply, err := s.Decide(ctx, cmd, problem.Details{Room: room.Name})
+			if problem.HasCode(err, string(chat.NotAllowed)) {
+				p := problem.From(err)
+				p.Text, p.Hint = "guests take no webhook over, and a new URL for a private room is only for its members", "ask an owner of the room"
+				return r, p
+			}
+			if taken.By, taken.Pos = s.Profile.Device.Account, uint64(reply.Pos.Index); newURL {
+				return showURL(taken, err)
+			}
+			return cluster.Decided(reply, taken, safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName))), err
+		}
+	}
+}
+
 func revokeHook(room chat.Where, which string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		sameHistory := s.SameHistory()
-		hooks, err := askHooks(ctx, s, room)
+		h, err := askHook(ctx, s, room, which)
 		if err != nil {
-			return r, err
-		}
-		h, err := findHook(hooks, room, which)
-		if err = cmp.Or(err, sameHistory()); err != nil {
 			return r, err
 		}
 		reply, err := s.Decide(ctx, chat.RevokeHook{ID: h.ID}, problem.Details{Room: room.Name})
@@ -275,6 +353,6 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 	case 1:
 		return named[0], nil
 	}
-	return chat.Hook{}, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was revoked: give the id of one", len(named), room.Name),
-		Hint: d.Fill("parley hook list {conv} shows their ids, and parley hook revoke {conv} ID ends one")}
+	return chat.Hook{}, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was changed: give the id of one", len(named), room.Name),
+		Hint: d.Fill("parley hook list {conv} shows their ids")}
 }

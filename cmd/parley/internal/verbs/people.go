@@ -68,11 +68,12 @@ type personJSON struct {
 	Pos         uint64   `json:"pos,omitempty"`   // of a change
 	Photo       string   `json:"photo,omitempty"` // the key of its file
 	Bot         bool     `json:"bot,omitempty"`
+	Suspended   bool     `json:"suspended,omitempty"`
 }
 
 func personObject(p chat.Person) personJSON {
 	return personJSON{V: 1, T: "person", Name: p.Name, UID: p.UID, DisplayName: p.DisplayName, Title: p.Title, Status: p.Status,
-		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo), Bot: p.Bot}
+		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo), Bot: p.Bot, Suspended: p.Suspended}
 }
 
 // roleText is the role for people, who also see that an account is a bot.
@@ -302,6 +303,6 @@ func (p personJSON) cells() []string {
 	if status != "" {
 		status = "status: " + status
 	}
-	return []string{safe.Text(p.Name), p.roleText(), overview.State(chat.Account{Online: p.Online}),
+	return []string{safe.Text(p.Name), p.roleText(), overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended}),
 		safe.Line(p.DisplayName, chat.MaxDisplayName), safe.Line(p.Title, chat.MaxTitle), status}
 }

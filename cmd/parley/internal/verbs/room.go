@@ -319,7 +319,10 @@ func listMembers(room string) cluster.Job {
 			if m.Owner {
 				text += " (owner)"
 			}
-			r.Add(render.MemberJSON{V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID), Role: format.Role(m.Owner)}, text)
+			if m.Suspended {
+				text += " (suspended)"
+			}
+			r.Add(render.MemberJSON{V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID), Role: format.Role(m.Owner), Suspended: m.Suspended}, text)
 		}
 		return r, nil
 	}

@@ -124,7 +124,7 @@ func describeRoom(where chat.Where) cluster.Job {
 		rule, sentence := historyRule(room)
 		info := roomInfoJSON{render.RoomObject(room), rule, []string{}, append([]string{}, l.OldNames...)}
 		for _, m := range l.Members {
-			if m.Owner {
+			if m.Owner && !m.Suspended {
 				info.Owners = append(info.Owners, m.Name)
 			}
 		}

@@ -157,6 +157,7 @@ var mainVerbs = []verb{
 	{use: "user", short: "For administrators: list, suspend, resume and erase people, reset passwords, give roles", group: groupAdministration, command: userCommand},
 	{use: "user devices NAME", short: "Print the devices on which NAME is logged in", arguments: []argument{argPerson}, command: userDevicesCommand},
 	{use: "user suspend NAME", short: "Log NAME out everywhere, and refuse new logins", command: suspendCommand},
+	{use: "user offboard NAME", short: "Suspend somebody who leaves, and hand over or end what they have", arguments: []argument{argPerson}, command: offboardCommand},
 	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},
 	{use: "user passwd NAME", short: "Give NAME a new password, and log NAME out everywhere", command: resetPasswordCommand},
 	{use: "user role NAME admin|member|guest", short: "Make NAME an administrator, a member or a guest", command: roleCommand},

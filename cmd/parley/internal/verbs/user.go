@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
@@ -30,10 +31,10 @@ func suspendCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Log NAME out everywhere, and refuse new logins until parley user resume NAME. Messages to NAME wait.
-Invites that NAME has made end.`,
+Invites that NAME has made end, and NAME's webhooks stop. For somebody who leaves, see parley user offboard.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error {
-				return changeUser(cmd.Context(), s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
+				return restrictUser(cmd.Context(), s, chat.Suspend{Name: name}, departure.Suspension, render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
 			})
 		},
 	}
@@ -99,7 +100,7 @@ A guest sees only its rooms and the people in them. An account that becomes one 
 					return promote(cmd.Context(), s, name)
 				}
 				set := chat.SetRole{Name: name, Guest: list[1] == "guest"}
-				err := changeUser(cmd.Context(), s, set, render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
+				err := restrictUser(cmd.Context(), s, set, departure.Demotion, render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
 				if err == nil && set.Guest {
 					s.Note("%s", overview.GuestNote(name))
 				}
@@ -125,9 +126,7 @@ func promote(ctx context.Context, s *cluster.Session, name string) error {
 		render.AccountJSON
 		namesakeJSON
 	}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set", Role: "admin"}, warning}, name+" has the role admin.")
-	for _, text := range notes {
-		s.Note("%s", text)
-	}
+	noteAll(s, notes)
 	return nil
 }
 
@@ -157,6 +156,16 @@ func changeUser(ctx context.Context, s *cluster.Session, cmd chat.Command, out r
 	out.V, out.T, out.UID = 1, "account", uint64(reply.Result.UID)
 	s.ShowDone(out, out.Name+" "+text)
 	return nil
+}
+
+// restrictUser is changeUser, and says what follows for the account's belongings.
+func restrictUser(ctx context.Context, s *cluster.Session, cmd chat.Command, change departure.Change, out render.AccountJSON, text string) error {
+	notes := consequences(ctx, s, out.Name, change)
+	err := changeUser(ctx, s, cmd, out, text)
+	if err == nil {
+		noteAll(s, notes)
+	}
+	return err
 }
 
 // administer is Decide for the commands of administrators. It asks first whether this account is one, which servers of every

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -115,13 +116,13 @@ func (f *botFlags) list(ctx context.Context, _ string) error {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "bots": bots})
 	}
 	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tTOKEN\tDEVICES\tQUEUED")
+	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tTOKEN\tDEVICES\tQUEUED\tTOKEN GIVEN TO")
 	for _, a := range bots {
-		token := "no"
+		token, holder := "no", ""
 		if a.HasToken {
-			token = "yes"
+			token, holder = "yes", cmp.Or(a.TokenHolder, "not known")
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\n", a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued, holder)
 	}
 	return t.Flush()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
@@ -88,6 +89,9 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		if account, _ := f.find(ctx, p.Name); account.Recreated != 0 { // it is only a note
 			f.tellNamesake(p.Name, account.Recreated)
 		}
+	}
+	if !f.deleted {
+		f.tell(f.consequences(ctx, p.Name, departure.Erasure))
 	}
 	confirmation := p.Name
 	if f.deleted { // a script that runs twice would meet an earlier bearer of the name

@@ -2,20 +2,20 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 )
 
 type roomFlags struct {
-	data, record, confirmed       string
-	deleted, abandoned, yes, json bool
+	data, record, confirmed             string
+	deleted, abandoned, spam, yes, json bool
 }
 
 // RoomCommand returns parleyd room.
@@ -30,7 +30,9 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 		Use:   "clean NAME|--abandoned --data DIR",
 		Short: "Archive all rooms that one account has created",
 		Long: "clean archives all rooms that NAME has created, also after that account is deleted. It takes out those whom NAME\n" +
-			"has invited and who have written nothing there. No message is removed, but archiving is hard to undo.\n\n" +
+			"has invited and who have written nothing there. No message is removed, but archiving is hard to undo.\n" +
+			"From feature level 8 on, groups stay open and private rooms keep their members, unless you add --spam.\n" +
+			"For a colleague who leaves, see parleyd user offboard.\n\n" +
 			"It works on any server that runs, can be repeated, and needs feature level 7.",
 		Example: "  parleyd room clean eve --data DIR\n  parleyd room clean --abandoned --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,11 +40,12 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 			if len(args) > 1 || (name == "") != f.abandoned || f.abandoned && f.deleted || f.data == "" {
 				return cli.Usage("it is parleyd room %s", cmd.Use)
 			}
-			return f.clean(cmd.Context(), io, chat.CleanRooms{Name: name, Deleted: f.deleted})
+			return f.clean(cmd.Context(), io, chat.CleanRooms{Name: name, Deleted: f.deleted, Spam: f.spam})
 		},
 	}
 	clean.Flags().BoolVar(&f.deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
 	clean.Flags().BoolVar(&f.abandoned, "abandoned", false, "archive the rooms without members whose creator is deleted or not known")
+	clean.Flags().BoolVar(&f.spam, "spam", false, overview.SpamUsage)
 	clean.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
 	clean.Flags().StringVar(&f.record, "record", "", recordUsage)
 	room.AddCommand(clean, f.newList(io), f.newArchive(io), f.newOwner(io), f.newDelete(io))
@@ -54,7 +57,7 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 	if err := f.confirm(ctx, io); err != nil {
 		return err
 	}
-	if err := recordOperator(ctx, f.record, f.data, cli.Either(cmd.Deleted, lin.AdminCleanDeleted, lin.AdminClean), cmd.Name); err != nil {
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
 	var rooms, memberships uint64
@@ -68,6 +71,9 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 			return err
 		case did.Seq+did.Discarded == 0:
 			_, err = fmt.Fprintf(io.Out, "rooms archived: %d, memberships ended: %d\n", rooms, memberships)
+			if did.Queued > 0 {
+				fmt.Fprintln(io.Err, "parleyd:", overview.SparedNote(did.Queued))
+			}
 			return err
 		}
 		rooms, memberships = rooms+did.Seq, memberships+did.Discarded
@@ -75,15 +81,5 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 }
 
 func (f *roomFlags) confirm(ctx context.Context, io cli.Stdio) error {
-	if f.yes {
-		return nil
-	}
-	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("archiving rooms is hard to undo"), "add --yes to do it")
-	}
-	answer, err := cli.PromptLine(ctx, io, "Archiving is hard to undo. Type yes to go on: ", false)
-	if err == nil && strings.TrimSpace(answer) != "yes" {
-		err = errors.New("nothing was changed")
-	}
-	return err
+	return confirmYes(ctx, io, f.yes, "archiving rooms", "Archiving")
 }

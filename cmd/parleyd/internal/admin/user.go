@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
@@ -32,6 +33,8 @@ type userFlags struct {
 
 	erases, deleted bool // of delete
 	confirmed       string
+
+	leaving departure.Options
 }
 
 // recordedAs has the commands that the judge of histories must know of.
@@ -78,11 +81,16 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
 	add("role NAME admin|member|guest", "Make an account an administrator, a member or a guest", f.role).Flags().StringVar(&f.record, "record", "", recordUsage)
 	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
-		return f.report(cli.Operate(ctx, f.data, chat.Suspend{Name: args[0]}), args[0], "is suspended, and logged out everywhere")
+		return f.change(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0], "is suspended, and logged out everywhere")
 	})
 	add("resume NAME", "Let a suspended account log in again", func(ctx context.Context, args []string) error {
 		return f.report(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
 	})
+	offboard := add("offboard NAME", "Suspend somebody who leaves, and hand over or end what they have", f.offboard)
+	offboard.Long, offboard.Example = departure.Help, "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
+	f.leaving.AddFlags(offboard.Flags(), "hand rooms and webhooks to `NAME`")
+	cli.JSONFlag(offboard.Flags(), &f.json)
+	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
 	del := add("delete NAME", "Delete an account and free its name; what it wrote stays, unless you add --erase", f.delete)
 	del.Long = "delete ends an account and frees its name. What it wrote stays.\n\n" +
 		"With --erase its messages, reactions and files are erased too, also if it is deleted already. That cannot be undone,\n" +
@@ -170,7 +178,10 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
 		return err
 	}
-	err := f.report(cli.Operate(ctx, f.data, set), args[0], "has the role "+args[1])
+	if set.Admin {
+		return f.report(cli.Operate(ctx, f.data, set), args[0], "has the role admin")
+	}
+	err := f.change(ctx, set, departure.Demotion, args[0], "has the role "+args[1])
 	if err == nil && set.Guest {
 		fmt.Fprintln(f.io.Err, "parleyd:", overview.GuestNote(args[0]))
 	}
@@ -211,6 +222,9 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 		return cli.Usage("--confirm and --deleted need --erase: nothing was changed")
 	}
 	account, err := f.find(ctx, args[0])
+	if account.UID != 0 {
+		f.tell(f.consequences(ctx, args[0], departure.Deletion))
+	}
 	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])
 	}

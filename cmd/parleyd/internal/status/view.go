@@ -49,6 +49,8 @@ type View struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
+	NoAdministrator bool `json:"no_administrator,omitempty"` // not among the problems: a cluster may be meant to have none
+
 	siteView
 
 	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
@@ -133,6 +135,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 		if r != nil {
 			v.Up++
 			v.Index = max(v.Index, r.GetCommit())
+			v.NoAdministrator = v.NoAdministrator || r.GetLeader() == r.GetId() && r.GetNoAdministrator()
 		}
 	}
 	v.findLeader(replies)
@@ -403,6 +406,9 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	v.printBackups(w)
 	for _, m := range v.Members {
 		m.printClock(w)
+	}
+	if v.NoAdministrator {
+		fmt.Fprintln(w, "administrators: none can sign in, so warnings and reports reach nobody. To appoint one: parleyd user role NAME admin")
 	}
 	v.printKeys(w)
 	v.printRollbacks(w)

@@ -14,6 +14,7 @@ import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDra
 import { endsInBlock } from './markup.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
+import { showSuspended } from './suspended.js';
 import { finding, picking, showHelp } from './on_demand.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { choose, mayPost, withAccountNames } from './questions.js';
@@ -34,6 +35,7 @@ export class Composer {
   #quote = el('div.context');
   #readOnly = el('div.readonly');
   #namesake = el('div.readonly');
+  #suspended = el('div.readonly');
   #input = el('textarea', { rows: 1, dir: 'auto', ariaLabel: 'Message' });
   #send = el('button.primary', 'Send');
   #alsoLabel = el('span.name');
@@ -44,7 +46,7 @@ export class Composer {
   #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#help, this.#emoji, this.#send);
   #inBlock = el('small', { hidden: true }, 'In a code block, Enter begins a new line. End it with ``` to send.');
   #typing = el('div.typing');
-  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#readOnly, this.#inBlock, this.#form, this.#typing);
+  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#suspended, this.#readOnly, this.#inBlock, this.#form, this.#typing);
   /** @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it */
   tray;
 
@@ -93,6 +95,7 @@ export class Composer {
     this.#suggestions?.close();
     this.#changed(c);
     showNamesake(this.#namesake, c);
+    showSuspended(this.#suspended, c);
     this.#refreshTarget();
     this.offerFocus();
   }

@@ -84,7 +84,7 @@ export function labelOf(name) {
 }
 
 /**
- * nameOf is an element with a person's label. Without room it cuts the display name, never the account's. inList marks a guest.
+ * nameOf is an element with a person's label. Without room it cuts the display name, never the account's. inList marks a guest, and who is suspended.
  * @param {string} name
  */
 export const nameOf = (name, inList = false) => bind(el(inList ? 'span.person.listed' : 'span.person'), name);
@@ -115,7 +115,8 @@ function draw(node) {
   const name = node.dataset.person ?? '';
   const [called, account] = partsOf(name);
   node.classList.toggle('online', node.matches('.presence') && isOnline(name));
-  const note = [account, node.matches('.listed') && personOf(name)?.guest && 'guest'].filter(Boolean).join(' · ');
+  const listed = node.matches('.listed') ? personOf(name) : undefined;
+  const note = [account, listed?.guest && 'guest', listed?.suspended && 'suspended'].filter(Boolean).join(' · ');
   const photo = personOf(name)?.photo;
   const bot = node.matches('.program') || isBot(name);
   const shown = [called, note, photo, bot].join('\n');

@@ -26,6 +26,7 @@ export { request } from './servers.js';
  * @property {'devices'} listDevices
  * @property {'erased'} listErased
  * @property {'hooks'} listHooks
+ * @property {'belongings'} listBelongings
  * @property {'invites'} listInvites
  * @property {'listing'} listMembers
  * @property {'found'} listMessages

@@ -1,18 +1,19 @@
 // All accounts, and what an administrator can do to one.
 
 /** @import { Section } from './admin.js' */
-import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
+import { $, button, checkbox, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasErasure, knowsLevel7, state } from '../../lib/state.js';
+import { hasErasure, hasLevel8, knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame, grant } from '../../chat/namesake.js';
-import { authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
+import { askAbout, authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { listDevices } from './devices.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
+import { offboard } from './offboard.js';
 
 /** @typedef {Received.Account} Account */
 
@@ -29,8 +30,8 @@ const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
 const stateOf = (a) => (a.suspended ? tag('Suspended', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
 
 /** @param {Account & {shown: string}} a shown: its display name */
-const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online']
-  .filter(Boolean).join(' · ');
+const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online',
+  a.tokenHolder && `token given to ${a.tokenHolder}`].filter(Boolean).join(' · ');
 
 /** @returns {Section} */
 export function accountsSection() {
@@ -87,6 +88,7 @@ export async function manageAccount(name, uid) {
     el('p.tags', a.bot && [tag('Bot'), ' '], tag(roleOf(a)), ' ', stateOf(a) || tag('Active')),
     isUnclaimed(a) && [el('p.hint', `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`),
       el('div.buttons', button('Create a personal invite', () => createLink(name, uid, true), '.primary'))],
+    a.hasToken && el('p.hint', a.tokenHolder ? `Its token was given to ${a.tokenHolder}.` : 'It is not known who got its token.'),
     a.bot && uid !== state.me.uid && el('div.buttons', (await directory()).renderTokenActions(a)),
     uid === state.me.uid ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.') : renderActions(name, uid, a),
     el('h3', 'Devices'),
@@ -101,6 +103,27 @@ export async function manageAccount(name, uid) {
 async function change(name, uid, command, passwords) {
   await checkSame(name, uid);
   await runNow(command, passwords);
+  askAbout([name]).catch(() => {}); // or the next refresh does it
+}
+
+/**
+ * confirmRestriction says what follows for an account's belongings, and offers to end the bots' tokens that it got.
+ * @param {string} name @param {'demote' | 'suspend'} kind @param {string} label @param {string} text @param {() => unknown} action
+ */
+async function confirmRestriction(name, kind, label, text, action) {
+  dialog(`${label}?`, el('p.hint', 'Asking the server…'));
+  const isShown = thisDialog();
+  const { renderConsequences, tryBelongings } = await directory();
+  const b = await tryBelongings(name);
+  if (!isShown()) return;
+  const choice = checkbox('Revoke the tokens of these bots', 'revoke');
+  confirm(`${label}?`, text, label, async () => {
+    await action();
+    if (!choice.querySelector('input')?.checked) return;
+    for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots) await runNow({ setBotToken: { name: bot } });
+  });
+  const consequences = renderConsequences(b, kind);
+  if (consequences) $('dialog').querySelector('.buttons')?.before(consequences, b?.bots.length ? choice : '');
 }
 
 /** @param {string} name @param {number} uid @param {Account | null} a null: its state is not known, so all is offered */
@@ -109,15 +132,18 @@ function renderActions(name, uid, a) {
   const give = (command, done) => () => change(name, uid, command).then(() => toast(`${name} ${done}.`));
   /** @param {string} label @param {string} text @param {() => unknown} action @param {import('../../lib/dom.js').Classes} [style] */
   const offer = (label, text, action, style) => button(label, () => confirm(`${label}?`, text, label, action, style));
+  /** @param {string} label @param {string} text @param {() => unknown} action */
+  const restrict = (label, text, action) => button(label, () => confirmRestriction(name, label === 'Suspend' ? 'suspend' : 'demote', label, text, action));
   const promote = () => grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
   return el('div.buttons',
     !a?.admin && offer('Make administrator', `${name} can invite, suspend, change the settings, and reset any password.`, promote, '.primary'),
-    (!a || a.admin) && offer('Make member', `${name} is no administrator any more. The invites and reset links that they made end.`, give({ setRole: { name } }, 'is a member')),
+    (!a || a.admin) && restrict('Make member', `${name} is no administrator any more. The invites and reset links that they made end.`, give({ setRole: { name } }, 'is a member')),
     a?.guest && offer('Make member', `${name} sees all public rooms and all people, and can create rooms.`, () => grant(name, 'Make member', give({ setRole: { name } }, 'is a member')), '.primary'),
-    a && !a.guest && knowsLevel7() && offer('Make guest', `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
+    a && !a.guest && knowsLevel7() && restrict('Make guest', `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
       give({ setRole: { name, guest: true } }, 'is a guest')),
-    !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
+    !a?.suspended && restrict('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
     (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
+    hasLevel8() && button('Offboard', () => offboard(name, uid)),
     !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && button('Reset password', () => offerReset(name, uid)),
     hasErasure() && button('Erase account', () => eraseAccount(name, uid)));
 }

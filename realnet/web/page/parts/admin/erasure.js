@@ -6,7 +6,7 @@ import { count, size } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { oneLine, titleOf } from '../../chat/people.js';
+import { directory, oneLine, titleOf } from '../../chat/people.js';
 
 export const FINAL = 'That cannot be undone. Backups keep their copies until they are pruned.';
 
@@ -20,9 +20,9 @@ export const nameOfRoom = ({ id, name }) => `${name}:${id}`;
 /** @param {string} typed */
 const bare = (typed) => oneLine(typed).replace(/^[@#]/, '');
 
-/** @param {string} title @param {Child} text @param {string} name @param {string} label @param {(typed: string) => unknown} action */
-function confirmByName(title, text, name, label, action) {
-  formDialog(title, [el('p', text), el('p', FINAL), field(`Type ${name} to confirm`, 'name', { maxLength: 200 })], label, (values) => action(bare(values.name)), '.danger');
+/** @param {string} title @param {Child} text @param {string} name @param {string} label @param {(typed: string) => unknown} action @param {Child} [more] */
+function confirmByName(title, text, name, label, action, more) {
+  formDialog(title, [el('p', text), more, el('p', FINAL), field(`Type ${name} to confirm`, 'name', { maxLength: 200 })], label, (values) => action(bare(values.name)), '.danger');
   const go = $('dialog').querySelector('.danger');
   go?.before(el('div.buttons'));
   go?.previousElementSibling?.append(go, button('Cancel', closeDialog));
@@ -51,12 +51,14 @@ export async function eraseAccount(name, uid) {
   const text = `${preview.deleted ? 'This account is deleted already.' : 'The account is deleted, and its name becomes free.'} `
     + `All its messages and reactions are erased, in rooms and in direct conversations. It has ${filesIn(preview)}${preview.files?.files ? ', which go too' : ''}. `
     + 'Its name stays where the messages stood.';
+  const { renderConsequences, tryBelongings } = await directory();
+  const belongings = await tryBelongings(name);
   if (!isShown()) return;
   confirmByName(`Erase ${preview.name}${preview.deleted ? ' (deleted)' : ''}?`, text, preview.name, 'Erase account', async (typed) => {
     if (typed.toLowerCase() !== preview.name.toLowerCase()) throw new Refusal('E_NOT_CONFIRMED');
     await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
     toast(`${preview.name} is erased.`);
-  });
+  }, belongings?.uid === preview.uid && renderConsequences(belongings, 'erase'));
 }
 
 export function eraseDeleted() {

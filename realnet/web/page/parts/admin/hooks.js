@@ -1,4 +1,4 @@
-// The webhooks of all rooms. Administrators can revoke any; those who manage a room make them.
+// The webhooks of all rooms. Administrators can revoke or take over any; those who manage a room make them.
 
 /** @import { Section } from './admin.js' */
 import { el } from '../../lib/dom.js';
@@ -6,6 +6,9 @@ import { count } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
 import { directory } from '../../chat/people.js';
 import { searchList } from './elements.js';
+
+/** @param {Received.Hook} hook */
+const isStopped = (hook) => hook.makerSuspended || hook.roomArchived;
 
 /** @returns {Section} */
 export function hooksSection() {
@@ -18,8 +21,8 @@ export function hooksSection() {
       render = (hook) => renderHook(hook, reply);
       return { items: reply.hooks.hooks };
     },
-    words: (hook) => [`${hook.name} ${hook.roomName} ${hook.maker}`],
-    summary: (all) => count(all.length, 'webhook'),
+    words: (hook) => [`${hook.name} ${hook.roomName} ${hook.maker}`, isStopped(hook) ? 'stopped' : ''],
+    summary: (all) => count(all.length, 'webhook') + (all.some(isStopped) ? ` · ${all.filter(isStopped).length} stopped` : ''),
     order: (a, b) => a.roomName.localeCompare(b.roomName),
     render: (hook) => render(hook),
   });

@@ -66,14 +66,14 @@ function showRoom(r) {
   const part = el('div.parts');
   dialog(titleOf(r), part);
   load(part, async () => {
-    const { renderRoom } = await directory();
+    const { hasOwner, renderRoom } = await directory();
     const reply = !r.importing && await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
       if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
     });
     if (!reply) return renderClosed(r.id);
     const { conversations: [c], members } = reply.listing;
     if (part.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
-    const managers = members.some((m) => m.owner) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
+    const managers = hasOwner(members) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
     return [
       c.topic && el('p', { dir: 'auto' }, renderLine(c.topic)),
       el('p.hint', c.archived ? 'It is archived.' : managers, (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')]),

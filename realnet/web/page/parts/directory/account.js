@@ -8,6 +8,7 @@ import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { notifying, showOnDemand } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
+import { renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
@@ -67,11 +68,15 @@ function changePassword() {
   });
 }
 
-function deleteAccount() {
+async function deleteAccount() {
+  dialog('Delete your account?', el('p.hint', 'Asking the server…'));
+  const isShown = thisDialog();
+  const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');
+  if (!isShown()) return;
   const choice = hasErasure() && el('fieldset', el('legend', 'What you wrote'),
     checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }), checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
     el('small.meaning', 'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.'));
-  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), choice,
+  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), consequences, choice,
     !state.hello.policy.openAuth && passwordField()];
   formDialog('Delete your account?', fields, 'Delete account',
     ({ fate, ...passwords }) => leave(runNow(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords)), '.danger');

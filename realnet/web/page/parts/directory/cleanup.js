@@ -1,7 +1,8 @@
 // Dialogs that clean up after somebody who made too many rooms or invitations.
 
-import { el, field, formDialog, toast } from '../../lib/dom.js';
+import { checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
+import { hasLevel8 } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { loadConversations } from '../../chat/conversations.js';
 
@@ -26,7 +27,8 @@ const bare = (typed) => typed.trim().replace(/^@/, '');
 
 export function leaveRooms() {
   const fields = [
-    el('p.hint', 'You stay in the rooms in which you have written. To get back into a private room you need a new invitation.'),
+    el('p.hint', `You stay in the rooms in which you have written${hasLevel8() ? ', and in groups' : ''}. `
+      + 'To get back into a private room you need a new invitation, which may not bring its history back.'),
     field('Added by', 'name', { maxLength: 33, required: false }, 'Without a name, you leave the archived rooms.'),
   ];
   formDialog('Leave many rooms', fields, 'Leave', async ({ name }) => {
@@ -37,11 +39,13 @@ export function leaveRooms() {
 
 export function cleanRooms() {
   const fields = [
-    el('p.hint', 'People whom the account has added, and who have written nothing there, are taken out. This cannot be undone.'),
+    el('p.hint', 'People whom the account has added, and who have written nothing there, are taken out. ',
+      hasLevel8() ? 'Private rooms keep their members, and groups stay open. For a colleague who leaves, use Offboard under Accounts.' : 'This cannot be undone.'),
     field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'), // no name would mean other rooms
+    hasLevel8() && checkbox('It is spam: also close groups, and take people out of private rooms. They lose the history for good', 'spam'),
   ];
-  formDialog('Archive all rooms of an account', fields, 'Archive', async ({ name }) => {
-    const did = await repeat({ cleanRooms: { name: bare(name) } });
+  formDialog('Archive all rooms of an account', fields, 'Archive', async ({ name, spam }) => {
+    const did = await repeat({ cleanRooms: { name: bare(name), ...spam ? { spam: true } : {} } });
     toast(`Archived ${count(did.rooms, 'room')}.`);
   });
 }

@@ -2,8 +2,8 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64, utf8 } from '../../lib/bytes.js';
-import { button, closeDialog, confirm, dialog, el, field, fill, form, inputOf, load, thisDialog, toast } from '../../lib/dom.js';
-import { state } from '../../lib/state.js';
+import { button, checkbox, closeDialog, confirm, dialog, el, field, fill, form, inputOf, load, thisDialog, toast } from '../../lib/dom.js';
+import { hasLevel8, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { NAME_RULE, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
@@ -75,7 +75,10 @@ export function showHooks(room) {
  * @param {Received.Hook} hook @param {{index: number}} listed the answer that had it: after a restore its id may be another's
  * @param {() => unknown} [showAgain] the list of one room. Without it, the row names the room
  */
-export function renderHook({ id, name, roomName, maker, date, lastDate }, listed, showAgain) {
+export function renderHook(hook, listed, showAgain) {
+  const { id, name, roomName, maker, date, lastDate } = hook;
+  const stopped = hook.roomArchived ? 'the room is archived' : hook.makerSuspended && `${maker} is suspended`;
+  const take = maker === state.me.name ? 'New URL' : 'Take over';
   const revoke = () => confirm(`Revoke the webhook ${name}?`, `Its URL stops working. What it has posted to ${titleOf({ name: roomName })} stays.`, 'Revoke', async () => {
     const isShown = thisDialog();
     await runNow({ revokeHook: { id } }, null, aboutMessage(listed));
@@ -84,8 +87,35 @@ export function renderHook({ id, name, roomName, maker, date, lastDate }, listed
   });
   return el('li',
     el('span.words', el('b', name, !showAgain && [' in ', headingOf({ name: roomName })]), ' ',
-      el('small', `Made by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`)),
+      el('small', `Made by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`),
+      stopped && el('small.stopped', ` Stopped: ${stopped}`)),
+    hasLevel8() && Object.assign(button(take, () => takeHook(hook, listed, showAgain ?? closeDialog)), { id: `take-${id}`, ariaLabel: `${take}: ${name}` }),
     Object.assign(button('Revoke', revoke), { id: `hook-${id}`, ariaLabel: `Revoke ${name}` }));
+}
+
+/** @param {string} name @param {{name: string}} room @param {string} token @param {() => unknown} done */
+function showURL(name, room, token, done) {
+  showSecret(`The webhook ${name}`, {
+    label: 'URL', secret: urlOf(token), hint: `Copy it now: it is not shown again. Whoever has it can post to ${titleOf(room)}.`,
+    lead: 'To try it:', token, payload: { text: 'Hello' }, done,
+  });
+}
+
+/** takeHook also gives one's own webhook a new URL. @param {Received.Hook} hook @param {{index: number}} listed @param {() => unknown} done */
+function takeHook({ id, name, roomName, maker }, listed, done) {
+  const isMine = maker === state.me.name;
+  const fields = isMine ? el('p', 'Its present URL stops working.')
+    : [el('p', `You become its maker, so it works whatever happens to the account of ${maker}.`), checkbox(`Replace its URL, which ${maker} may know`, 'renew')];
+  dialog(isMine ? `Give ${name} a new URL?` : `Take over the webhook ${name}?`, form(fields, isMine ? 'Replace URL' : 'Take over', async ({ renew }) => {
+    const isShown = thisDialog();
+    const drawn = isMine || renew ? await drawToken() : undefined;
+    await runNow({ takeHook: { id, hash: drawn?.hash } }, null, aboutMessage(listed)).catch((error) => {
+      throw error.code === 'E_NOT_ALLOWED' && drawn ? new Error('Only a member of this private room can get a new URL for it.') : error;
+    });
+    if (drawn && isShown()) return showURL(name, { name: roomName }, drawn.token, done);
+    toast(drawn ? `The new URL of ${name} was not shown. Give it another.` : `The webhook ${name} is yours.`);
+    if (isShown()) await done();
+  }));
 }
 
 /** @param {Room} room */
@@ -97,10 +127,7 @@ function createHook(room) {
     const { token, hash } = await drawToken();
     await runLevel7({ createHook: { room: { id: room.id }, name, hash } });
     if (!isShown()) return toast(`The webhook ${name} was made, but its URL was not shown. Revoke it, and make another.`);
-    showSecret(`The webhook ${name}`, {
-      label: 'URL', secret: urlOf(token), hint: `Copy it now: it is not shown again. Whoever has it can post to ${titleOf(room)}.`,
-      lead: 'To try it:', token, payload: { text: 'Hello' }, done: () => showHooks(room),
-    });
+    showURL(name, room, token, () => showHooks(room));
   }));
 }
 

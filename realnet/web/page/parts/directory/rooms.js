@@ -5,7 +5,7 @@
 /** @import { Op } from '../../chat/rooms.js' */
 import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf, load, reconcile, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { isRoom, knowsLevel7, on, state } from '../../lib/state.js';
+import { hasLevel8, isRoom, knowsLevel7, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
@@ -143,11 +143,14 @@ function groupDetails(c) {
   });
 }
 
+/** hasOwner leaves out suspended owners, as servers do. @param {Received.RoomMember[]} members */
+export const hasOwner = (members) => members.some((m) => m.owner && !(m.suspended && hasLevel8()));
+
 /** renderRoom shows a room's actions, settings and members. @param {Received.Listing} listing @param {() => unknown} showAgain after a change */
 export function renderRoom(listing, showAgain) {
   const { conversations: [c], members } = listing;
   const title = titleOf(c);
-  const isManager = c.owner || (state.me.admin && !members.some((m) => m.owner));
+  const isManager = c.owner || (state.me.admin && !hasOwner(members));
   const manages = isManager && !c.archived;
   /** @param {Op} op @param {Sent.ChangeRoom} fields */
   const change = (op, fields) => async () => {

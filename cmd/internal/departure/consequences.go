@@ -1,0 +1,90 @@
+package departure
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/overview"
+	"parley/core/chat"
+)
+
+// Change is something other than offboarding that happens to an account.
+type Change int
+
+// The changes, the mildest first.
+const (
+	Demotion Change = iota // to a member or a guest
+	Suspension
+	Deletion
+	Erasure
+)
+
+// AskWithin is how long a change waits for the belongings, of which it only tells.
+const AskWithin = 5 * time.Second
+
+// Speller makes a whole command line of words that both programs know, such as "bot token NAME".
+type Speller func(words string) string
+
+// Consequences has a line for each kind of thing that a change stops, ends or leaves open. b is from before the change, and may be nil.
+func Consequences(b *chat.Belongings, change Change, command Speller) (lines []string) {
+	if b == nil {
+		return nil
+	}
+	say := func(due bool, format string, args ...any) {
+		if due {
+			lines = append(lines, fmt.Sprintf(format, args...))
+		}
+	}
+	offboard, hooks := command("user offboard "+b.Name+" --to NAME"), hookNames(b)
+	switch {
+	case change == Suspension:
+		say(hooks != "", "these webhooks stop while %s is suspended: %s. To hand them over: %s", b.Name, hooks, offboard)
+	case b.Suspended:
+		say(hooks != "" && change >= Deletion, "these webhooks end for good with the account: %s. Until then, this hands them over: %s", hooks, offboard)
+	default:
+		say(hooks != "", "these webhooks go on, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url", b.Name, hooks)
+	}
+	say(change >= Suspension && ownerless(b) != "", "these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerless(b))
+	say(len(b.Bots) > 0, "%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
+		b.Name, list(b.Bots), command("bot revoke NAME"))
+	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
+	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
+	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them", overview.Count(b.Groups, "group"), b.Name)
+	say(change == Erasure && b.Reports > 0, "this closes %s by or about %s", overview.Count(b.Reports, "open report"), b.Name)
+	return append(lines, ofAdministrator(b, command)...)
+}
+
+// ofAdministrator says what else matters when an administrator goes.
+func ofAdministrator(b *chat.Belongings, command Speller) (lines []string) {
+	if b.Admin && len(b.OtherBots) > 0 {
+		lines = append(lines, fmt.Sprintf("it is not known who got the tokens of these bots: %s. To replace one: %s", list(b.OtherBots), command("bot token NAME")))
+	}
+	if b.LastAdmin {
+		lines = append(lines, fmt.Sprintf("there is no administrator but %s, and without one, warnings and reports reach nobody. To appoint another: %s",
+			b.Name, command("user role NAME admin")))
+	}
+	return lines
+}
+
+// ownerless names the account's rooms that have no other owner.
+func ownerless(b *chat.Belongings) string {
+	var names []string
+	for _, r := range b.Rooms {
+		if len(r.Owners) == 0 {
+			names = append(names, r.Name)
+		}
+	}
+	return list(names)
+}
+
+func hookName(h chat.Hook) string         { return h.Name + " in " + h.RoomName }
+func hookNames(b *chat.Belongings) string { return list(each(b.Hooks, hookName)) }
+
+func list(names []string) string {
+	const most = 20
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", list(names[:most]), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

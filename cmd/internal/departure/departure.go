@@ -1,0 +1,165 @@
+// Package departure says what becomes of an account's rooms, webhooks, bots, invites and devices, for parley and parleyd. Its lines are
+// safe for terminals.
+package departure
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"parley/cmd/internal/invites"
+	"parley/cmd/internal/overview"
+	"parley/core/chat"
+)
+
+// Help is the long help of user offboard.
+const Help = `Show what NAME leaves behind, ask, and then do all of this in one step:
+
+  account   It is suspended, and is no administrator any more. Its devices, invites and reset links end.
+  rooms     If NAME is the only owner, the person of --to becomes one, but only where they are a member.
+            Administrators manage the other rooms. Nobody is added to a room.
+  webhooks  They go to that person, and keep their URLs.
+  bots      The tokens that NAME got are revoked.
+
+Messages stay. NAME may be suspended or deleted already. The command can be repeated, for example after a
+failover, or with another --to for the rooms that are left. It needs feature level 8; --dry-run does not.`
+
+// Options holds the flags of user offboard.
+type Options struct {
+	DryRun, Yes bool
+	choices     chat.Offboard
+}
+
+// AddFlags declares them. toUsage describes --to, whose default depends on the program.
+func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
+	fl.StringVar(&o.choices.To, "to", "", toUsage)
+	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke the webhooks instead of handing them over")
+	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false, "let the bots keep their tokens, although NAME can use them")
+	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive the rooms that get no owner")
+	fl.BoolVar(&o.DryRun, "dry-run", false, "only show what would happen")
+	fl.BoolVar(&o.Yes, "yes", false, "do not ask")
+}
+
+// Command offboards the account that was looked up.
+func (o *Options) Command(b *chat.Belongings) chat.Offboard {
+	c := o.choices
+	return chat.Offboard{Name: b.Name, UID: b.UID, To: strings.TrimPrefix(c.To, "@"), EndHooks: c.EndHooks, KeepTokens: c.KeepTokens, ArchiveRooms: c.ArchiveRooms}
+}
+
+// Plan has a line for each thing that an account has, with what the command does to it.
+func Plan(b *chat.Belongings, c chat.Offboard) []string {
+	rows := [][]string{{"account", b.Name, accountFate(b)}}
+	add := func(cells ...string) { rows = append(rows, cells) }
+	for _, r := range b.Rooms {
+		add(either(r.Private, "private room", "room"), r.Name, roomFate(r, c))
+	}
+	for _, h := range b.Hooks {
+		add("webhook", hookName(h), either(c.EndHooks, "is revoked", either(c.To == "", "needs --to or --end-hooks", "goes to "+c.To+", with the same URL")))
+	}
+	for _, name := range b.Bots {
+		add("bot", name, either(c.KeepTokens, "keeps the token that "+b.Name+" got", "loses its token, and stops until it gets a new one"))
+	}
+	for _, name := range b.OtherBots {
+		add("bot", name, "keeps its token; it is not known who got that")
+	}
+	for _, v := range b.Invites {
+		add("invite", v.Hash.ID(), "ends, with "+overview.Count(v.Uses, "use")+" left")
+	}
+	if b.ResetLinks > 0 {
+		add("reset links", fmt.Sprint(b.ResetLinks), "end")
+	}
+	for _, d := range b.Devices {
+		add("device", fmt.Sprintf("%q", d.Label), "is logged out")
+	}
+	if b.More {
+		add("more", "", "is not listed, and is treated alike")
+	}
+	return overview.Table(rows)
+}
+
+func accountFate(b *chat.Belongings) string {
+	if b.Deleted {
+		return "is deleted already"
+	}
+	role := either(b.LastAdmin, ", and the cluster loses its last administrator", either(b.Admin, ", and loses the role of administrator", ""))
+	return either(b.Suspended, "stays suspended", "will be suspended") + role
+}
+
+func roomFate(r chat.RoomOverview, c chat.Offboard) string {
+	otherwise := either(c.ArchiveRooms && !strings.EqualFold(r.Name, chat.General), "is archived, which stops its webhooks", "is managed by administrators")
+	switch {
+	case len(r.Owners) > 0:
+		return "stays with " + strings.Join(r.Owners, ", ")
+	case c.To == "" || r.Members == 1:
+		return otherwise
+	}
+	return fmt.Sprintf("goes to %s if %[1]s is a member, or else %s", c.To, otherwise)
+}
+
+// ToDo says what is left for people to do after a command. after is nil if the cluster has not answered again.
+func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lines []string) {
+	if after != nil && ownerless(after) != "" {
+		lines = append(lines, fmt.Sprintf("these rooms have no owner now: %s. To hand them to one of their members: %s",
+			ownerless(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
+	}
+	if len(before.Hooks) > 0 && !c.EndHooks {
+		lines = append(lines, fmt.Sprintf("%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url", c.Name, hookNames(before)))
+	}
+	if len(before.Bots) > 0 {
+		lines = append(lines, fmt.Sprintf("these bots need a new token: %s. To make one: %s", list(before.Bots), command("bot token NAME")))
+	}
+	return append(lines, ofAdministrator(before, command)...)
+}
+
+// Listed is chat.Belongings as JSON. No list is null.
+type Listed struct {
+	Name       string              `json:"name"`
+	UID        chat.UID            `json:"uid"`
+	State      string              `json:"state"` // active, suspended, deleted
+	Admin      bool                `json:"admin"`
+	LastAdmin  bool                `json:"last_admin"`
+	Rooms      []chat.RoomOverview `json:"rooms"`
+	Hooks      []listedHook        `json:"hooks"`
+	Bots       []string            `json:"bots"`
+	OtherBots  []string            `json:"other_bots"`
+	Invites    []invites.Listed    `json:"invites"`
+	ResetLinks int                 `json:"reset_links"`
+	Devices    []overview.Device   `json:"devices"`
+	More       bool                `json:"more"`
+}
+
+type listedHook struct {
+	ID   chat.UID `json:"id"`
+	Name string   `json:"name"`
+	Conv string   `json:"conv"`
+}
+
+// Describe gives belongings their form for JSON.
+func Describe(b *chat.Belongings) Listed {
+	return Listed{
+		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")), Admin: b.Admin, LastAdmin: b.LastAdmin,
+		Rooms: each(b.Rooms, func(r chat.RoomOverview) chat.RoomOverview {
+			r.Owners = append([]string{}, r.Owners...)
+			return r
+		}),
+		Hooks: each(b.Hooks, func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }),
+		Bots:  append([]string{}, b.Bots...), OtherBots: append([]string{}, b.OtherBots...),
+		Invites: each(b.Invites, invites.Describe), ResetLinks: b.ResetLinks, Devices: overview.Devices(b.Devices), More: b.More,
+	}
+}
+
+func each[T, U any](items []T, convert func(T) U) []U {
+	converted := make([]U, len(items))
+	for i, item := range items {
+		converted[i] = convert(item)
+	}
+	return converted
+}
+
+func either(first bool, a, b string) string {
+	if first {
+		return a
+	}
+	return b
+}

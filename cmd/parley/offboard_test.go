@@ -1,0 +1,45 @@
+package main
+
+import (
+	"testing"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+	"parley/realnet/trust"
+)
+
+// A suspension shows wherever it matters. An administrator takes a webhook over, and offboards the rest.
+func TestAdministratorOffboards(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	node := p.servers.nodes[0]
+	p.servers.stop()
+	node.page = "https://chat.example.com"
+	ok(t, p.servers.start())
+	realnettest.Until(t, "the page", func() bool {
+		status, _ := trust.ClusterKeys{}.AskStatus(t.Context(), node.listen)
+		return status.GetPage() != ""
+	})
+	p.prints("bob", exit.Refused, "user offboard ada --dry-run", "only an administrator")
+	p.operator(chat.SetRole{Name: "ada", Admin: true})
+	for _, line := range []string{"room invite ops bob", "hook create ops alerts", "hook create ops builds", "bot create digest"} {
+		p.as("ada", 0, line)
+	}
+	p.prints("ada", exit.Usage, "delete-account", "there is no administrator but ada")
+	p.operator(chat.SetRole{Name: "bob", Admin: true})
+	p.prints("bob", 0, "bot list", "token given to ada")
+	p.prints("bob", 0, "user suspend ada", `(?s)alerts in #ops, builds in #ops.*no other owner: #ops.*digest`)
+	p.prints("bob", 0, "people ada", "suspended")
+	p.prints("bob", 0, "room members ops", `ada \(owner\) \(suspended\)`)
+	p.prints("bob", 0, "send ada urgent", "ada is suspended, and cannot read this")
+	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"why":"maker suspended"`)
+	p.prints("bob", exit.Usage, "user erase ada", "end for good")
+	p.prints("bob", 0, "hook take ops alerts", "is yours, with the same URL")
+	p.prints("bob", 0, "hook take ops alerts --new-url", `^https://chat.example.com/hooks/\w+\n`)
+	p.prints("bob", exit.Refused, "user offboard ada --to digest --yes", "--to needs another member")
+	p.prints("bob", exit.Usage, "user offboard ada", `(?s)builds in #ops +goes to bob.*--yes`)
+	p.prints("bob", 0, "user offboard ada --yes", `(?s)^ada is offboarded.*need a new token: digest`)
+	p.prints("bob", 0, "user offboard ada --dry-run --json", `"owners":\["bob"\].*"hooks":\[\],"bots":\[\]`)
+}

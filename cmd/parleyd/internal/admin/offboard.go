@@ -1,0 +1,126 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"parley/cmd/internal/departure"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+)
+
+func (f *userFlags) offboard(ctx context.Context, args []string) error {
+	before, err := f.belongings(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	cmd := f.leaving.Command(before)
+	if err := f.checkHandover(ctx, cmd); err != nil {
+		return err
+	}
+	plan := strings.Join(departure.Plan(before, cmd), "\n")
+	if f.leaving.DryRun {
+		return f.printDeparture(before, plan)
+	}
+	fmt.Fprintln(f.io.Err, plan)
+	if len(before.Hooks) > 0 && cmd.To == "" && !cmd.EndHooks {
+		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name), "add --to NAME to hand them over, or --end-hooks")
+	}
+	if err := confirmYes(ctx, f.io, f.leaving.Yes, "offboarding", "Offboarding"); err != nil {
+		return err
+	}
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+		return err
+	}
+	if did, err := cli.OperateFor(ctx, f.data, cmd); did.Code == chat.BadHandover {
+		return badHandover(cmd.To)
+	} else if err != nil {
+		return err
+	}
+	after, _ := f.belongings(ctx, cmd.Name) // it is done all the same
+	err = f.printDeparture(before, cmd.Name+" is offboarded")
+	f.tell(departure.ToDo(before, after, cmd, f.command))
+	return err
+}
+
+func (f *userFlags) printDeparture(b *chat.Belongings, text string) error {
+	if f.json {
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun, "belongings": departure.Describe(b)})
+	}
+	_, err := fmt.Fprintln(f.io.Out, text)
+	return err
+}
+
+// checkHandover looks at who is to take over, before anybody is asked.
+func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error {
+	if cmd.To == "" {
+		return nil
+	}
+	switch to, err := f.find(ctx, cmd.To); {
+	case err != nil:
+		return err
+	case to.UID == 0 || to.UID == cmd.UID || to.Guest || to.Bot || to.Suspended:
+		return badHandover(cmd.To)
+	case to.Recreated != 0:
+		f.tellNamesake(to.Name, to.Recreated)
+	}
+	return nil
+}
+
+func badHandover(name string) error {
+	return cli.Fail(cli.ExitNo, fmt.Errorf("%.40q cannot take over: that needs another member or administrator, who is not suspended and not a bot", name),
+		"parleyd user list shows the accounts")
+}
+
+func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongings, error) {
+	b, err := realnet.ReadBelongings(ctx, f.data, strings.ToValidUTF8(name, "?"))
+	return b, cli.ExplainCallError(f.data, err)
+}
+
+// consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must not depend on it.
+func (f *userFlags) consequences(ctx context.Context, name string, change departure.Change) []string {
+	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
+	defer stop()
+	b, _ := f.belongings(ctx, name)
+	return departure.Consequences(b, change, f.command)
+}
+
+// change gives a command, and says what is now true of the account and of its belongings.
+func (f *userFlags) change(ctx context.Context, cmd chat.Command, change departure.Change, name, state string) error {
+	notes := f.consequences(ctx, name, change)
+	err := f.report(cli.Operate(ctx, f.data, cmd), name, state)
+	if err == nil {
+		f.tell(notes)
+	}
+	return err
+}
+
+func (f *userFlags) command(words string) string {
+	return cli.DirOf(f.data).Command("parleyd " + words)
+}
+
+func (f *userFlags) tell(lines []string) {
+	for _, line := range lines {
+		fmt.Fprintln(f.io.Err, "parleyd:", line)
+	}
+}
+
+// confirmYes asks before something that is hard to undo, unless yes is set. The error calls that inError, and the question inPrompt.
+func confirmYes(ctx context.Context, io cli.Stdio, yes bool, inError, inPrompt string) error {
+	if yes {
+		return nil
+	}
+	if _, typed := cli.TerminalOf(io); !typed {
+		return cli.Fail(cli.ExitUsage, errors.New(inError+" is hard to undo"), "add --yes to do it")
+	}
+	answer, err := cli.PromptLine(ctx, io, inPrompt+" is hard to undo. Type yes to go on: ", false)
+	if err == nil && strings.TrimSpace(answer) != "yes" {
+		err = errors.New("nothing was changed")
+	}
+	return err
+}

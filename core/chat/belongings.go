@@ -1,0 +1,86 @@
+package chat
+
+import "slices"
+
+// Belongings is what others would miss, or what would stay open, if an account went. It has nothing that anybody wrote, and does not
+// say who is in a private room.
+type Belongings struct {
+	UID       UID
+	Name      string
+	Admin     bool
+	LastAdmin bool // no other person can sign in as an administrator
+	Suspended bool
+	Deleted   bool
+
+	Rooms     []RoomOverview // the active ones that it owns. Their Owners are the others
+	Hooks     []Hook
+	Bots      []string // whose token it got
+	OtherBots []string // whose token was made below level Upkeep, so that it may have got it. Only for administrators and operators
+	Invites   []OpenInvite
+	Devices   []Device
+	More      bool // a list is cut short
+
+	ResetLinks int // that it has made, and that are open
+	Groups     int // open ones, which its deletion closes
+	Reports    int // open ones, by it or about it, which its erasure closes
+}
+
+// maxBelongings bounds each list of Belongings.
+const maxBelongings = 1000
+
+// Belongings describes the last account that has or had a name, at a cluster time. The asker is that account, an administrator, or
+// with 0 an operator.
+func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code) {
+	by, bearers := s.byUID(asker), s.bearers(name)
+	seesAll := by == nil || by.admin
+	switch {
+	case !seesAll && by.key != fold(name):
+		return nil, NotAdmin
+	case len(bearers) == 0:
+		return nil, NoSuchUser
+	}
+	a := bearers[len(bearers)-1]
+	b := &Belongings{
+		UID: a.uid, Name: a.name, Admin: a.admin, Suspended: a.suspended, Deleted: a.ended != 0,
+		LastAdmin:  s.administers(a) && count(s.byKey, s.administers) == 1,
+		ResetLinks: count(s.resets, func(l *resetLink) bool { return l.by == a.uid && now < l.expires }),
+		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
+		Reports:    count(s.reports, func(r *report) bool { return seesAll && (r.by == a.uid || r.author == a.uid) }),
+		Invites:    slices.DeleteFunc(s.Invites(now), func(v OpenInvite) bool { return v.By != a.name }),
+	}
+	_, b.Devices, _ = s.Devices(nil, a.name, now)
+	for _, m := range a.rooms {
+		if m.owner && !m.room.archived {
+			b.Rooms = appendBelonging(b, b.Rooms, s.overview(m.room, a))
+		}
+	}
+	for _, p := range s.programs.all {
+		switch {
+		case p.isHeldBy(a) && !p.isHook():
+			b.Bots = appendBelonging(b, b.Bots, p.account.name)
+		case p.isHeldBy(a) && (seesAll || s.roomByID(p.room).ownedBy(a)):
+			b.Hooks = appendBelonging(b, b.Hooks, s.describeHook(p))
+		case p.hasToken() && p.maker == 0 && seesAll:
+			b.OtherBots = appendBelonging(b, b.OtherBots, p.account.name)
+		}
+	}
+	return b, OK
+}
+
+func appendBelonging[T any](b *Belongings, list []T, item T) []T {
+	if len(list) == maxBelongings {
+		b.More = true
+		return list
+	}
+	return append(list, item)
+}
+
+// administers says that a person can sign in to the account, and read warnings and reports.
+func (s *State) administers(a *account) bool {
+	return a.admin && !a.suspended && !a.program && !s.isUnclaimed(a)
+}
+
+// LacksAdministrator says that there are accounts, and that no person can sign in as an administrator.
+func (s *State) LacksAdministrator() bool {
+	return len(s.byKey) > 0 && !slices.ContainsFunc(s.byKey, s.administers)
+}

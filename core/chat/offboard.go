@@ -1,0 +1,100 @@
+package chat
+
+// Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from it. So its
+// devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that it got are revoked.
+//
+// It adds nobody to a room and makes no token, so it opens no private room. It writes no notice. A repeat changes nothing, and one
+// with another To hands over what is left. State.Belongings shows what it is about.
+type Offboard struct {
+	Name string
+	UID  UID // so that a repeated command spares a namesake. The account may be deleted
+	// To gets the hooks, with their URLs. It becomes an owner of those rooms that have no other, and of which it is a member.
+	// It may be empty.
+	To string
+
+	EndHooks     bool // the hooks are revoked instead
+	KeepTokens   bool // the bots keep their tokens
+	ArchiveRooms bool // the rooms that get no owner are archived. Otherwise administrators manage them
+}
+
+// BadHandover means that the account which was to take over from somebody who leaves does not exist, or is a guest, a bot, suspended,
+// or the one that leaves.
+// Rejected: name a member or an administrator who stays.
+const BadHandover Code = "E_BAD_HANDOVER"
+
+func (Offboard) info() Info {
+	return Info{Kind: 140, Name: "offboard", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c Offboard) appendTo(b []byte) []byte {
+	b = appendText(appendNumber(appendText(b, c.Name), uint64(c.UID)), c.To)
+	return appendFlag(appendFlag(appendFlag(b, c.EndHooks), c.KeepTokens), c.ArchiveRooms)
+}
+
+func (Offboard) decode(r *reader) Command {
+	return Offboard{Name: r.text(), UID: UID(r.number()), To: r.text(), EndHooks: r.flag(), KeepTokens: r.flag(), ArchiveRooms: r.flag()}
+}
+
+func (c Offboard) apply(s *State, x execution) {
+	a, to := s.byUID(c.UID), s.recipient(c.To)
+	if x.out.Result.Code = s.refuseOffboard(x.by(), a, to, c); x.out.Result.Code != OK {
+		return
+	}
+	if x.out.Result.UID = a.uid; a.ended == 0 {
+		s.setAdmin(a, false)
+		Suspend{a.name}.apply(s, x)
+	}
+	for _, m := range a.rooms {
+		if to != nil && s.isLeftBy(a, m.room) && m.room.member(to) != nil {
+			s.appoint(x.at, m.room.member(to), x.out)
+		}
+	}
+	if c.ArchiveRooms {
+		s.archiveWhere(uint64(len(a.rooms)), func(r *room) bool { return s.isLeftBy(a, r) && !r.isClusters() })
+	}
+	for _, p := range s.programs.all {
+		switch {
+		case !p.isHeldBy(a):
+		case p.isHook() && c.EndHooks:
+			s.endProgram(p.account)
+		case p.isHook() && to != nil:
+			s.setMaker(p, to.uid)
+		case !p.isHook() && !c.KeepTokens:
+			s.replaceToken(x, p, InviteHash{})
+		}
+	}
+}
+
+func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
+	switch bot := s.program(by); {
+	case a == nil || a.key != fold(c.Name) || a.neverLived():
+		return NoSuchUser
+	case a.uid == by, bot != nil && bot.isHeldBy(a): // whoever leaves could act as that bot
+		return Yourself
+	case c.To != "" && (to == nil || to == a || to.suspended || to.program || to.isGuest()):
+		return BadHandover
+	}
+	return OK
+}
+
+// isLeftBy says that a suspended account owns an active room which has no other owner.
+func (s *State) isLeftBy(a *account, r *room) bool {
+	return !r.archived && r.ownedBy(a) && !s.hasOwner(r)
+}
+
+func (c Offboard) audit(*Outcome) string {
+	text := "offboarded " + c.Name
+	if c.To != "" {
+		text += ", handing over to " + c.To
+	}
+	if c.EndHooks {
+		text += ", ending the webhooks"
+	}
+	if c.KeepTokens {
+		text += ", keeping the bots' tokens"
+	}
+	if c.ArchiveRooms {
+		text += ", archiving the rooms without an owner"
+	}
+	return text
+}

@@ -1,0 +1,50 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"crypto/sha256"
+	"net/http"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// The page says what a suspension stops, and shows it afterwards. Offboarding hands the room and the webhook over.
+func TestOffboarding(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	lea, ops := c.person(chat.Signup{Name: "lea"}), chat.Where{Name: "#ops"}
+	c.give(chat.SetRole{Name: "lea", Admin: true})
+	token := strings.Repeat("a", 32)
+	lea.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true})
+	lea.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"})
+	lea.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: sha256.Sum256([]byte(token))})
+	lea.do(chat.CreateBot{Name: "digest", Hash: chat.InviteHash{1}})
+	url := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
+
+	ada.clicks("Administration", "lea", "Suspend")
+	ada.sees(".consequences", "alerts in #ops")
+	ada.clicks("Revoke the tokens of these bots", "Suspend")
+	ada.sees(".row", "No token")
+	ada.click("Webhooks")
+	ada.sees(".stopped", "lea is suspended")
+	postTo(t, url, `{"text":"one"}`, http.StatusForbidden)
+
+	ada.clicks("Accounts", "lea", "Offboard")
+	ada.sees(".belongings", "no other owner")
+	ada.submit("to", "digest")
+	ada.sees(".error", "cannot take over")
+	ada.submit("to", "ada")
+	ada.sees(".belongings", "owned by ada")
+	postTo(t, url, `{"text":"two"}`, http.StatusOK)
+
+	ada.clicks("Done", "Webhooks", "New URL: alerts", "Replace URL")
+	postTo(t, ada.shownSecret(), `{"text":"three"}`, http.StatusOK)
+	postTo(t, url, `{"text":"four"}`, http.StatusNotFound)
+	ada.until("location.hash = '#/to/lea'")
+	ada.sees(".composer", "lea is suspended")
+}

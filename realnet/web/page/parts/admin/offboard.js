@@ -1,0 +1,83 @@
+// A departure: one dialog shows what somebody leaves behind, and one command hands it over or ends it.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { $, button, checkbox, closeDialog, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { Refusal, addRefusals } from '../../net/refusals.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { loadConversations } from '../../chat/conversations.js';
+import { grant } from '../../chat/namesake.js';
+import { askAbout, directory, everybody, headingOf } from '../../chat/people.js';
+
+addRefusals({ E_BAD_HANDOVER: 'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.' });
+
+/** part is left out if it has no items. @param {string} title @param {Child[]} items @param {string} text @param {Child} [choice] */
+const part = (title, items, text, choice) => items.length > 0
+  && el('section.belongings', el('h3', title), el('ul', items.map((item) => el('li', item))), el('p.hint', text), choice);
+
+/** @param {Received.RoomOverview} r @param {string} none what stands for no other owner */
+const renderRoom = (r, none) => [headingOf(r), el('small', r.private && ' · private', ` · ${r.owners.length ? `owned by ${r.owners.join(', ')}` : none}`)];
+
+/** @param {Received.Hook} hook */
+const renderHook = (hook) => [hook.name, el('small', ' in ', headingOf({ name: hook.roomName }))];
+
+/** @param {number} uid of who leaves */
+function handoverField(uid) {
+  const node = field('Hand over to', 'to', { value: state.me.name, maxLength: 33, required: false }, 'The account name of somebody who stays.');
+  const able = everybody().filter((p) => p.uid !== uid && !p.guest && !p.bot && !p.suspended);
+  node.children[0].setAttribute('list', 'handover');
+  return [node, el('datalist', { id: 'handover' }, able.map((p) => el('option', { value: p.name }, p.displayName)))];
+}
+
+/** @param {Received.Belongings} b */
+function renderPlan(b) {
+  const links = [...b.invites.map((v) => `An invite with ${count(v.uses, 'use')} left`), b.resetLinks && count(b.resetLinks, 'reset link')].filter(Boolean);
+  return [
+    el('p', `${b.name} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
+    b.rooms.length + b.hooks.length > 0 && handoverField(b.uid),
+    part('Rooms', b.rooms.map((r) => renderRoom(r, 'no other owner')),
+      'A room with no other owner goes to that person, if they are a member. Otherwise administrators manage it. Nobody is added to a room.',
+      checkbox('Archive those that get no owner, which stops their webhooks', 'archiveRooms')),
+    part('Webhooks', b.hooks.map(renderHook), 'They go to that person, and keep their URLs.', checkbox('Revoke them instead', 'endHooks')),
+    part('Bots', b.bots, `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.`, checkbox('Keep the tokens instead', 'keepTokens')),
+    part('Other bots', b.otherBots, 'It is not known who got their tokens, so these stay.'),
+    part('Invites', links, 'They end.'),
+    part('Devices', b.devices.map((d) => el('bdi', d.label || 'A device without a name')), 'They are signed out.'),
+    b.more && el('p.hint', 'There is more than is listed here. It is treated alike.'),
+  ];
+}
+
+/** showDone says what is left to do. @param {Received.Belongings} b from before @param {Sent.Offboard} did @param {() => boolean} isShown */
+async function showDone(b, did, isShown) {
+  const after = await (await directory()).tryBelongings(b.name);
+  if (!isShown()) return toast(`${b.name} is offboarded.`);
+  dialog(`${b.name} is offboarded`, el('p', 'The account is suspended, and signed out everywhere.'),
+    part('Rooms', (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')), 'Under Rooms, you can make a member the owner of a room that has none.'),
+    !did.endHooks && part('Webhooks', b.hooks.map(renderHook), `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`),
+    part('Bots', b.bots, `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`),
+    el('div.buttons', button('Done', closeDialog, '.primary')));
+}
+
+/** @param {string} name @param {number} uid */
+export async function offboard(name, uid) {
+  const isShown = thisDialog();
+  const reply = await askNow({ listBelongings: { name } });
+  const b = reply.belongings;
+  if (b.uid !== uid) throw new Refusal('E_RECREATED');
+  if (!isShown()) return;
+  dialog(`Offboard ${name}?`, form(renderPlan(b), 'Offboard', (values) => {
+    const to = (values.to ?? '').trim().replace(/^@/, '');
+    const command = { name, uid, to, endHooks: 'endHooks' in values, keepTokens: 'keepTokens' in values, archiveRooms: 'archiveRooms' in values };
+    if (b.hooks.length > 0 && !to && !command.endHooks) throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
+    const give = async () => {
+      const isStillShown = thisDialog();
+      await runNow({ offboard: command }, null, aboutMessage(reply));
+      Promise.all([askAbout([name]), loadConversations()]).catch(() => {}); // or the next refresh does it
+      await showDone(b, command, isStillShown);
+    };
+    return to ? grant(to, 'Offboard', give) : give();
+  }, '.danger'));
+  $('dialog-title').focus(); // so that no key answers by accident
+}

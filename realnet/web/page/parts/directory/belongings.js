@@ -1,0 +1,40 @@
+// What a change to an account means for its rooms, webhooks, bots and invites.
+
+import { el } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { titleOf } from '../../chat/people.js';
+
+const MOST_NAMES = 20;
+
+/** @param {string[]} names */
+const list = (names) => names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
+
+/** tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it. @param {string} name */
+export async function tryBelongings(name) {
+  return state.hello.level >= 8 ? (await askNow({ listBelongings: { name } }).catch(() => undefined))?.belongings : undefined;
+}
+
+/** @param {Received.Belongings | undefined} b @param {'demote' | 'suspend' | 'delete' | 'erase'} change */
+export function renderConsequences(b, change) {
+  if (!b) return null;
+  const deletes = change === 'delete' || change === 'erase';
+  const [who, is] = b.uid === state.me.uid ? ['You', 'are'] : [b.name, 'is'];
+  const hooks = list(b.hooks.map((hook) => `${hook.name} in ${titleOf({ name: hook.roomName })}`));
+  const rooms = list(b.rooms.filter((r) => r.owners.length === 0).map(titleOf));
+  const lines = [
+    b.lastAdmin && `${who} ${is} the last administrator. Without one, warnings and reports reach nobody. Make somebody else an administrator first.`,
+    hooks && change === 'suspend' && `These webhooks stop until somebody takes them over: ${hooks}.`,
+    hooks && deletes && b.suspended && `These webhooks end for good, unless somebody takes them over first: ${hooks}.`,
+    hooks && change !== 'suspend' && !b.suspended && `These webhooks go on, with the same URLs: ${hooks}.`,
+    rooms && change !== 'demote' && `These rooms have no other owner: ${rooms}.`,
+    b.bots.length > 0 && `${who} got the tokens of these bots, and can read and write with them until they are revoked: ${list(b.bots)}.`,
+    b.admin && b.otherBots.length > 0 && `It is not known who got the tokens of these bots: ${list(b.otherBots)}.`,
+    b.invites.length > 0 && `This ends ${count(b.invites.length, 'invite')}.`,
+    b.resetLinks > 0 && `This ends ${count(b.resetLinks, 'reset link')}.`,
+    deletes && b.groups > 0 && `This closes ${count(b.groups, 'group')}, which the others can still read.`,
+    change === 'erase' && b.reports > 0 && `This closes ${count(b.reports, 'open report')}.`,
+  ].filter(Boolean);
+  return lines.length > 0 && el('ul.consequences', lines.map((line) => el('li', line)));
+}

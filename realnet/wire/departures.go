@@ -1,0 +1,75 @@
+package wire
+
+import (
+	"errors"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// departureRows is the part of callRows for what somebody leaves behind.
+var departureRows = []*callRow{
+	call(
+		func(c chat.Offboard) *Call_Offboard {
+			return &Call_Offboard{&Offboard{
+				Name: c.Name, Uid: uint64(c.UID), To: c.To, EndHooks: c.EndHooks, KeepTokens: c.KeepTokens, ArchiveRooms: c.ArchiveRooms,
+			}}
+		},
+		func(w *Call) (chat.Offboard, error) {
+			m := w.GetOffboard()
+			return chat.Offboard{
+				Name: m.GetName(), UID: chat.UID(m.GetUid()), To: m.GetTo(),
+				EndHooks: m.GetEndHooks(), KeepTokens: m.GetKeepTokens(), ArchiveRooms: m.GetArchiveRooms(),
+			}, nil
+		},
+		func(c chat.Offboard) error { return texts("names", []string{c.Name, c.To}) },
+	),
+	call(
+		func(c chat.TakeHook) *Call_TakeHook {
+			return &Call_TakeHook{&TakeHook{Id: uint64(c.ID), Hash: clone(c.Hash[:])}}
+		},
+		func(w *Call) (chat.TakeHook, error) {
+			c := chat.TakeHook{ID: chat.UID(w.GetTakeHook().GetId())}
+			err := fill("hash of a token", c.Hash[:], w.GetTakeHook().GetHash())
+			return c, err
+		},
+		noTexts[chat.TakeHook],
+	),
+	call(
+		func(q replica.ListBelongings) *Call_ListBelongings {
+			return &Call_ListBelongings{&ListBelongings{Name: q.Name}}
+		},
+		func(w *Call) (replica.ListBelongings, error) {
+			return replica.ListBelongings{Name: w.GetListBelongings().GetName()}, nil
+		},
+		func(q replica.ListBelongings) error { return text("name", q.Name) },
+	).since(chat.Upkeep),
+}
+
+func encodeBelongings(b *chat.Belongings) *Belongings {
+	if b == nil {
+		return nil
+	}
+	return &Belongings{
+		Uid: uint64(b.UID), Name: b.Name, Admin: b.Admin, LastAdmin: b.LastAdmin, Suspended: b.Suspended, Deleted: b.Deleted,
+		Rooms:   EncodeRooms(&replica.RoomList{Rooms: b.Rooms}).Rooms,
+		Hooks:   encodeHooks(&replica.HookList{Hooks: b.Hooks}).Hooks,
+		Invites: EncodeInvites(b.Invites).Open,
+		Devices: encodeDevices(&replica.DeviceList{Devices: b.Devices}).Devices,
+		Bots:    clone(b.Bots), OtherBots: clone(b.OtherBots), More: b.More,
+		ResetLinks: uint32(b.ResetLinks), Groups: uint32(b.Groups), Reports: uint32(b.Reports),
+	}
+}
+
+func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
+	rooms, badRooms := DecodeRooms(&RoomList{Rooms: w.GetRooms()})
+	hooks, badHooks := decodeHooks(&HookList{Hooks: w.GetHooks()})
+	invites, badInvites := DecodeInvites(&InviteList{Open: w.GetInvites()})
+	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
+	return &chat.Belongings{
+		UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(), Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
+		Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
+		Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
+		ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
+	}, errors.Join(badRooms, badHooks, badInvites, badDevices, texts("bots", w.GetBots()), texts("bots", w.GetOtherBots()))
+}

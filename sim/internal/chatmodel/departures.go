@@ -1,0 +1,160 @@
+package chatmodel
+
+import (
+	"cmp"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// Departures, by docs/operating/leaving.md. No world has a thousand webhooks, rooms or bots of one account.
+
+// owners lists those who count as owners at a position.
+func (m *Model) owners(v *Conversation, pos uint64) []*Account {
+	return filter(m.accounts, func(a *Account) bool { return v.ownedBy(a, pos) && !a.ownsNothing.at(pos) })
+}
+
+// heldBy lists the webhooks and the other bots for whose tokens an account answers at a position.
+func (m *Model) heldBy(a *Account, pos uint64) []*Program {
+	return filter(m.programs, func(p *Program) bool { return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a })
+}
+
+// noteHolder follows a bot's new token. One that an operator gets is the bot's own.
+func (m *Model) noteHolder(bot *Program) {
+	switch by := m.want.caller; {
+	case m.at.Level < chat.Upkeep:
+		m.olderTokens = m.olderTokens || by != nil
+	case by != nil && by.IsProgram():
+		bot.maker.set(m.at.Index, cmp.Or(by.program.maker.now(), by))
+	default:
+		bot.maker.set(m.at.Index, cmp.Or(by, bot.Account))
+	}
+}
+
+// KnowsHolders says that servers know of each token that an administrator got, now and from now on.
+func (m *Model) KnowsHolders() bool { return m.commandLevel >= chat.Upkeep && !m.olderTokens }
+
+// Maker is who answers for the program's token, or nil.
+func (p *Program) Maker() *Account { return p.maker.now() }
+
+// HasToken says that the account is a program's, and has a token at a position.
+func (a *Account) HasToken(pos uint64) bool { return a.program.hasToken(pos) }
+
+func (a *Account) tokenHolder(pos uint64) string {
+	if !a.HasToken(pos) || a.program.maker.at(pos) == nil {
+		return ""
+	}
+	holder := a.program.maker.at(pos)
+	return cmp.Or(when(holder == a, "an operator"), holder.shownName(pos))
+}
+
+func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
+	a, to := first(m.bearers(c.Name), func(a *Account) bool { return a.UID == c.UID }), m.Named(c.To, Now)
+	switch {
+	case a == nil:
+		return refusal(chat.NoSuchUser)
+	case a == by, first(m.heldBy(a, Now), func(p *Program) bool { return p.Account == by }) != nil:
+		return refusal(chat.Yourself)
+	case c.To != "" && (to == nil || to == a || to.Guest() || to.IsProgram() || to.Suspended):
+		return refusal(chat.BadHandover)
+	case a.Lives():
+		m.setRole(a, false, a.Guest())
+		m.suspend(a)
+	}
+	for _, v := range filter(m.rooms, func(v *Conversation) bool { return v.Active(Now) && v.ownedBy(a, Now) }) {
+		switch {
+		case first(m.owners(v, Now), func(other *Account) bool { return other != a }) != nil:
+		case to != nil && v.Member(to, Now) != nil:
+			m.observer.Met(coverage.RoomHandedOver)
+			m.setOwner(v.Member(to, Now), true)
+		case c.ArchiveRooms && !v.ofCluster():
+			m.archive(v)
+		}
+	}
+	for _, p := range m.heldBy(a, Now) {
+		switch bot := p.Room == nil; {
+		case bot && c.KeepTokens:
+		case bot:
+			m.observer.Met(coverage.LeaversTokenRevoked)
+			m.setToken(p, chat.InviteHash{})
+			m.resetPassword(p.Account)
+		case c.EndHooks:
+			m.setToken(p, chat.InviteHash{})
+		case to != nil:
+			m.observer.Met(coverage.HookHandedOver)
+			p.maker.set(m.at.Index, to)
+		}
+	}
+	m.want.action = "offboarded " + c.Name
+	return chat.Result{UID: a.UID}
+}
+
+func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
+	p, renews := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID }), c.Hash != chat.InviteHash{}
+	switch {
+	case p == nil || !by.Admin() && !p.Room.ownedBy(by, Now):
+		return refusal(chat.NoSuchHook)
+	case by.Guest(), renews && p.Room.Private && p.Room.Member(by, Now) == nil:
+		return refusal(chat.NotAllowed)
+	case cmp.Or(m.Holder(c.Hash, Now), p) != p:
+		return refusal(chat.BadToken)
+	case renews:
+		m.setToken(p, c.Hash)
+	}
+	p.maker.set(m.at.Index, by)
+	m.want.action = when(!p.Room.ownedBy(by, Now), "took over the webhook "+p.Account.Name)
+	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
+}
+
+// suspendedIn is what the sender of a message is told about its recipients. A room tells nothing.
+func (m *Model) suspendedIn(v *Conversation) string {
+	if m.at.Level < chat.Upkeep || !v.IsDirect() && !v.IsGroup() {
+		return ""
+	}
+	return strings.Join(m.names(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
+}
+
+// belongings leaves out what depends on the time of the answer: invites, reset links, and all of a device but its id.
+func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) answer {
+	bearers, admin := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos }), by.admin.at(pos)
+	if code := cmp.Or(when(!admin && m.Named(q.Name, pos) != by, chat.NotAdmin), when(len(bearers) == 0, chat.NoSuchUser)); code != chat.OK {
+		return answer{code: code}
+	}
+	a := bearers[len(bearers)-1]
+	admins := filter(m.accounts, func(o *Account) bool {
+		return o.admin.at(pos) && !o.suspended.at(pos) && !o.IsProgram() && !m.Unclaimed(o, pos)
+	})
+	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos), LastAdmin: len(admins) == 1 && admins[0] == a,
+		Suspended: a.suspended.at(pos), Deleted: !a.has(pos)}
+	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Active(pos) && v.Member(a, pos) != nil }) {
+		if b.Groups += when(v.IsGroup(), 1); v.ownedBy(a, pos) {
+			b.Rooms = append(b.Rooms, m.overview(v, a, pos))
+		}
+	}
+	for _, p := range m.heldBy(a, pos) {
+		if p.Room == nil {
+			b.Bots = append(b.Bots, p.Account.Name)
+		} else if admin || p.Room.ownedBy(a, pos) {
+			b.Hooks = append(b.Hooks, p.hook(pos))
+		}
+	}
+	for _, p := range when(admin, m.heldBy(nil, pos)) {
+		b.OtherBots = append(b.OtherBots, p.Account.Name)
+	}
+	for _, d := range m.loggedIn(a, pos) {
+		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
+	}
+	b.Reports = count(m.reports, func(r *report) bool { return admin && r.has(pos) && (r.by == a || r.of.Author == a.UID) })
+	return answer{belongings: b}
+}
+
+func belongingsDifference(got, want *chat.Belongings) *difference {
+	is := *got
+	is.Invites, is.ResetLinks, is.Devices = nil, 0, nil
+	for _, d := range got.Devices {
+		is.Devices = append(is.Devices, chat.Device{ID: d.ID})
+	}
+	return differ(fields(&is), fields(want), fields)
+}

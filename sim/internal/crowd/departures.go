@@ -1,0 +1,52 @@
+package crowd
+
+import (
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// depart gives somebody a room, a webhook and a bot. Then they are suspended or offboarded, and others take over.
+func (c *crowd) depart(string) {
+	name, other := c.two()
+	a, v, token := c.account(name), c.newRoom(name, !c.oneIn(3), pick(c, other, c.somebody())), c.newToken()
+	if a == nil || v == nil || c.model.Level() < chat.Upkeep {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	c.operate(chat.SetRole{Name: name, Admin: true})
+	c.do(name, chat.CreateHook{Room: in, Name: "alerts", Hash: token}, chat.CreateBot{Name: "robo", Hash: c.newToken()},
+		chat.SetBotToken{Name: "robo", Hash: c.newToken()})
+	c.operate(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
+	c.login("robo", true)
+	c.ask(c.somebody(), replica.ListBelongings{Name: name}, replica.ListBelongings{Name: c.whom()})
+	c.do(name, chat.Offboard{Name: pick(c, name, c.whom()), UID: a.UID})
+	if c.oneIn(3) {
+		c.operate(pick[chat.Command](c, chat.Suspend{Name: name}, chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())}))
+	}
+	for range 2 {
+		c.administer(other, chat.Offboard{Name: name, UID: a.UID, To: pick(c, other, other, other, c.whom(), "robo", ""),
+			EndHooks: c.oneIn(6), KeepTokens: c.oneIn(3), ArchiveRooms: c.oneIn(4)})
+		c.postTwice(token)
+		c.ask(other, replica.ListBelongings{Name: name}, replica.ListMembers{Room: in}, replica.ListHooks{}, replica.ListAccounts{})
+	}
+	if hook := c.model.Holder(token, chatmodel.Now); hook != nil {
+		c.do(c.somebody(), chat.TakeHook{ID: hook.Account.UID})
+		c.do(other, chat.TakeHook{ID: hook.Account.UID, Hash: c.newToken()}, chat.TakeHook{ID: a.UID})
+	}
+	c.do(other, chat.ChangeRoom{Op: chat.SetTopic, Room: in}, chat.Send{To: pick(c, name, name+","+c.somebody()), Body: c.text()})
+	c.postTwice(token)
+	c.operate(chat.Resume{Name: name})
+}
+
+// cleanUpReaders cleans up after somebody who has a private room and a group, in which the others only read.
+func (c *crowd) cleanUpReaders(third string) {
+	name, reader := c.two()
+	if v := c.newRoom(name, true, reader); v != nil {
+		c.do(name, chat.Send{To: v.Name, Body: c.text()}, chat.Send{To: reader + "," + third, Body: c.text()})
+	}
+	if c.commit(); c.oneIn(2) {
+		c.do(reader, chat.LeaveRooms{InvitedBy: name})
+	}
+	c.administer(reader, chat.CleanRooms{Name: name, Spam: c.oneIn(3) && c.model.Level() >= chat.Upkeep})
+}

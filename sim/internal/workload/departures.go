@@ -1,0 +1,50 @@
+package workload
+
+import (
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+const doDepart plan.OpKind = "depart" // offboard whoever has a webhook or a bot's token, resume them, or take a webhook over
+
+func departuresFeature() world.Feature {
+	return world.Feature{Name: "departures", Mix: addDepartures, Ops: []world.Operation{{Kind: doDepart, Do: atLevelTeams(depart)}}}
+}
+
+// addDepartures replaces a quarter of the posts.
+func addDepartures(p *plan.Plan, r *plan.Roll) {
+	for i := range p.Ops {
+		if p.Ops[i].Kind == doPost && r.UpTo(4) == 0 {
+			p.Ops[i].Kind = doDepart
+		}
+	}
+}
+
+func depart(c *world.Client, r *plan.Roll, op plan.Op) {
+	m := model(c)
+	var p *chatmodel.Program
+	if tokens := m.Tokens(); len(tokens) > 0 && m.Level() >= chat.Upkeep {
+		p = m.Holder(pick(r, tokens...), chatmodel.Now)
+	}
+	if p == nil || p.Maker() == nil {
+		post(c, r, op)
+		return
+	}
+	a := p.Maker()
+	cmd := chat.Offboard{Name: a.Name, UID: a.UID, To: pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
+		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: !m.KnowsHolders() || r.UpTo(4) == 0} // the judge knows no levels
+	switch kind := r.UpTo(4); {
+	case kind == 0:
+		c.Send(chat.TakeHook{ID: p.Account.UID, Hash: pick(r, drawToken(c, r), chat.InviteHash{})})
+	case kind == 1:
+		askServer(c.World, r, chat.Resume{Name: pick(r, a.Name, world.AccountName(op.To))})
+	case isAdmin(c) && account(c) != a:
+		c.Send(cmd)
+	default:
+		askServer(c.World, r, cmd)
+	}
+	c.AskAside(r, replica.ListBelongings{Name: a.Name})
+}
