@@ -182,6 +182,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetHooks(); v != nil {
 		b = append(appendHookListJSON(append(b, `"hooks":`...), v), ',')
 	}
+	if v := m.GetBelongings(); v != nil {
+		b = append(appendBelongingsJSON(append(b, `"belongings":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -582,6 +585,51 @@ func appendHookListJSON(b []byte, m *wire.HookList) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(strconv.AppendBool(append(b, `"admin":`...), m.GetAdmin()), ',')
+	b = append(strconv.AppendBool(append(b, `"lastAdmin":`...), m.GetLastAdmin()), ',')
+	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
+	b = append(strconv.AppendBool(append(b, `"deleted":`...), m.GetDeleted()), ',')
+	b = append(b, `"rooms":[`...)
+	for _, v := range m.GetRooms() {
+		b = append(appendRoomOverviewJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"hooks":[`...)
+	for _, v := range m.GetHooks() {
+		b = append(appendHookJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"bots":[`...)
+	for _, v := range m.GetBots() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"otherBots":[`...)
+	for _, v := range m.GetOtherBots() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"invites":[`...)
+	for _, v := range m.GetInvites() {
+		b = append(appendOpenInviteJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"devices":[`...)
+	for _, v := range m.GetDevices() {
+		b = append(appendDeviceJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendBool(append(b, `"more":`...), m.GetMore()), ',')
+	b = append(strconv.AppendUint(append(b, `"resetLinks":`...), uint64(m.GetResetLinks()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"groups":`...), uint64(m.GetGroups()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"reports":`...), uint64(m.GetReports()), 10), ',')
+	return closeJSON(b, '}')
+}
+
 func appendActivityJSON(b []byte, m *wire.Activity) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
@@ -632,6 +680,7 @@ func appendRoomMemberJSON(b []byte, m *wire.RoomMember) []byte {
 	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
 	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
 	b = append(strconv.AppendBool(append(b, `"owner":`...), m.GetOwner()), ',')
+	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -671,6 +720,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(strconv.AppendBool(append(b, `"bot":`...), m.GetBot()), ',')
 	b = append(strconv.AppendBool(append(b, `"hasToken":`...), m.GetHasToken()), ',')
 	b = append(strconv.AppendBool(append(b, `"unclaimed":`...), m.GetUnclaimed()), ',')
+	b = append(appendText(append(b, `"tokenHolder":`...), m.GetTokenHolder()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -719,6 +769,7 @@ func appendPersonJSON(b []byte, m *wire.Person) []byte {
 	b = append(strconv.AppendBool(append(b, `"guest":`...), m.GetGuest()), ',')
 	b = append(appendText(append(b, `"photo":`...), m.GetPhoto()), ',')
 	b = append(strconv.AppendBool(append(b, `"bot":`...), m.GetBot()), ',')
+	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -786,6 +837,8 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	b = append(appendText(append(b, `"maker":`...), m.GetMaker()), ',')
 	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
 	b = append(strconv.AppendInt(append(b, `"lastDate":`...), m.GetLastDate(), 10), ',')
+	b = append(strconv.AppendBool(append(b, `"makerSuspended":`...), m.GetMakerSuspended()), ',')
+	b = append(strconv.AppendBool(append(b, `"roomArchived":`...), m.GetRoomArchived()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -114,6 +114,9 @@ declare namespace Sent {
     listHooks: ListHooks;
     createBot: CreateBot;
     setBotToken: SetBotToken;
+    offboard: Offboard;
+    takeHook: TakeHook;
+    listBelongings: ListBelongings;
   };
 
   type Signup = {
@@ -247,6 +250,7 @@ declare namespace Sent {
   type CleanRooms = {
     name?: string;
     deleted?: boolean;
+    spam?: boolean;
   };
 
   type LeaveRooms = {
@@ -552,6 +556,24 @@ declare namespace Sent {
     hash?: Base64;
   };
 
+  type Offboard = {
+    name?: string;
+    uid?: number | `${bigint}`;
+    to?: string;
+    endHooks?: boolean;
+    keepTokens?: boolean;
+    archiveRooms?: boolean;
+  };
+
+  type TakeHook = {
+    id?: number | `${bigint}`;
+    hash?: Base64;
+  };
+
+  type ListBelongings = {
+    name?: string;
+  };
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -824,6 +846,7 @@ declare namespace Received {
     reports?: ReportList;
     actions?: ActionList;
     hooks?: HookList;
+    belongings?: Belongings;
   };
 
   type Class =
@@ -906,6 +929,7 @@ declare namespace Received {
     uid: number;
     name: string;
     owner: boolean;
+    suspended: boolean;
   };
 
   type InviteList = {
@@ -953,6 +977,7 @@ declare namespace Received {
     bot: boolean;
     hasToken: boolean;
     unclaimed: boolean;
+    tokenHolder: string;
   };
 
   type RoomList = {
@@ -1007,6 +1032,7 @@ declare namespace Received {
     guest: boolean;
     photo: string;
     bot: boolean;
+    suspended: boolean;
   };
 
   type NotifyState = {
@@ -1108,6 +1134,27 @@ declare namespace Received {
     maker: string;
     date: number;
     lastDate: number;
+    makerSuspended: boolean;
+    roomArchived: boolean;
+  };
+
+  type Belongings = {
+    uid: number;
+    name: string;
+    admin: boolean;
+    lastAdmin: boolean;
+    suspended: boolean;
+    deleted: boolean;
+    rooms: Array<RoomOverview>;
+    hooks: Array<Hook>;
+    bots: Array<string>;
+    otherBots: Array<string>;
+    invites: Array<OpenInvite>;
+    devices: Array<Device>;
+    more: boolean;
+    resetLinks: number;
+    groups: number;
+    reports: number;
   };
 
   type Closing = {

@@ -2425,8 +2425,9 @@ type Account struct {
 	Recreated     int64                  `protobuf:"varint,8,opt,name=recreated,proto3" json:"recreated,omitempty"` // date at which an earlier account of this name was deleted
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`
 	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
-	HasToken      bool                   `protobuf:"varint,291,opt,name=has_token,json=hasToken,proto3" json:"has_token,omitempty"` // a bot can log in
-	Unclaimed     bool                   `protobuf:"varint,292,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"`               // a person has no password yet
+	HasToken      bool                   `protobuf:"varint,291,opt,name=has_token,json=hasToken,proto3" json:"has_token,omitempty"`         // a bot can log in
+	Unclaimed     bool                   `protobuf:"varint,292,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"`                       // a person has no password yet
+	TokenHolder   string                 `protobuf:"bytes,100,opt,name=token_holder,json=tokenHolder,proto3" json:"token_holder,omitempty"` // who got a bot's token; empty: it is not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2543,6 +2544,13 @@ func (x *Account) GetUnclaimed() bool {
 		return x.Unclaimed
 	}
 	return false
+}
+
+func (x *Account) GetTokenHolder() string {
+	if x != nil {
+		return x.TokenHolder
+	}
+	return ""
 }
 
 // Missing asks for entries that are damaged, from this one on.
@@ -3698,6 +3706,9 @@ type Call struct {
 	//	*Call_ListHooks
 	//	*Call_CreateBot
 	//	*Call_SetBotToken
+	//	*Call_Offboard
+	//	*Call_TakeHook
+	//	*Call_ListBelongings
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4499,6 +4510,33 @@ func (x *Call) GetSetBotToken() *SetBotToken {
 	return nil
 }
 
+func (x *Call) GetOffboard() *Offboard {
+	if x != nil {
+		if x, ok := x.What.(*Call_Offboard); ok {
+			return x.Offboard
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetTakeHook() *TakeHook {
+	if x != nil {
+		if x, ok := x.What.(*Call_TakeHook); ok {
+			return x.TakeHook
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListBelongings() *ListBelongings {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListBelongings); ok {
+			return x.ListBelongings
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -4803,6 +4841,18 @@ type Call_SetBotToken struct {
 	SetBotToken *SetBotToken `protobuf:"bytes,294,opt,name=set_bot_token,json=setBotToken,proto3,oneof"`
 }
 
+type Call_Offboard struct {
+	Offboard *Offboard `protobuf:"bytes,300,opt,name=offboard,proto3,oneof"`
+}
+
+type Call_TakeHook struct {
+	TakeHook *TakeHook `protobuf:"bytes,301,opt,name=take_hook,json=takeHook,proto3,oneof"`
+}
+
+type Call_ListBelongings struct {
+	ListBelongings *ListBelongings `protobuf:"bytes,302,opt,name=list_belongings,json=listBelongings,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -4952,6 +5002,12 @@ func (*Call_ListHooks) isCall_What() {}
 func (*Call_CreateBot) isCall_What() {}
 
 func (*Call_SetBotToken) isCall_What() {}
+
+func (*Call_Offboard) isCall_What() {}
+
+func (*Call_TakeHook) isCall_What() {}
+
+func (*Call_ListBelongings) isCall_What() {}
 
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6188,6 +6244,7 @@ type CleanRooms struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Deleted       bool                   `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Spam          bool                   `protobuf:"varint,100,opt,name=spam,proto3" json:"spam,omitempty"` // groups and the members of private rooms are not spared
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6232,6 +6289,13 @@ func (x *CleanRooms) GetName() string {
 func (x *CleanRooms) GetDeleted() bool {
 	if x != nil {
 		return x.Deleted
+	}
+	return false
+}
+
+func (x *CleanRooms) GetSpam() bool {
+	if x != nil {
+		return x.Spam
 	}
 	return false
 }
@@ -7754,6 +7818,7 @@ type RoomMember struct {
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Owner         bool                   `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	Suspended     bool                   `protobuf:"varint,100,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7805,6 +7870,13 @@ func (x *RoomMember) GetName() string {
 func (x *RoomMember) GetOwner() bool {
 	if x != nil {
 		return x.Owner
+	}
+	return false
+}
+
+func (x *RoomMember) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
 	}
 	return false
 }
@@ -8693,6 +8765,7 @@ type Person struct {
 	Guest         bool                   `protobuf:"varint,8,opt,name=guest,proto3" json:"guest,omitempty"`
 	Photo         string                 `protobuf:"bytes,9,opt,name=photo,proto3" json:"photo,omitempty"` // as File.key; empty: none
 	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
+	Suspended     bool                   `protobuf:"varint,100,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8793,6 +8866,13 @@ func (x *Person) GetPhoto() string {
 func (x *Person) GetBot() bool {
 	if x != nil {
 		return x.Bot
+	}
+	return false
+}
+
+func (x *Person) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
 	}
 	return false
 }
@@ -9909,6 +9989,7 @@ type Reply struct {
 	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`               // ListReports
 	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`               // ListActions
 	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                   // ListHooks
+	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`         // ListBelongings
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10163,6 +10244,13 @@ func (x *Reply) GetActions() *ActionList {
 func (x *Reply) GetHooks() *HookList {
 	if x != nil {
 		return x.Hooks
+	}
+	return nil
+}
+
+func (x *Reply) GetBelongings() *Belongings {
+	if x != nil {
+		return x.Belongings
 	}
 	return nil
 }
@@ -11342,27 +11430,28 @@ type StatusReply struct {
 	Accounts        uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
 	Sessions        uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
 	Resigning       bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
-	Saves           uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                           // since it started; each is one transaction and one sync
-	Free            int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                             // bytes on its disk, beyond the reserve
-	ShortOfSpace    bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`       // it refuses commands for that …
-	Full            bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                             // … and takes no entries
-	Quarantine      string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                  // why its rows are of no use; empty: they are good
-	Diverged        bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                     // replicas differ and none is known to be right: no writes
-	Mending         string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                        // why it waits for entries of its log; empty: it does not
-	Level           uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                           // the feature level in force; 0: it is of a version that knows only the first
-	Behind          []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                  // members that are not known to know the newest level that this server knows
-	Aside           bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                           // it keeps its database as it was before damage in it was repaired
-	ClearClients    []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`          // other machines that have a session in clear text; 20 at most
-	MembersIndex    uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`         // of the configuration that members are taken from
-	Backups         *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                        // none: it makes none by itself
-	Warnings        []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                      // what else is wrong with it, as sentences for operators
-	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                           // its wall clock, in Unix milliseconds; 0: it does not say
-	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"` // newest first
-	DetailsHidden   bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`      // the request had no valid proof
-	Domain          *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                         // none: the cluster has none
-	Certificates    []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                             // of its page
-	WarningTopics   []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`      // one for each of warnings; it stays the same while the text changes
-	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`         // the topics of the problems that administrators know of
+	Saves           uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                             // since it started; each is one transaction and one sync
+	Free            int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                               // bytes on its disk, beyond the reserve
+	ShortOfSpace    bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`         // it refuses commands for that …
+	Full            bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                               // … and takes no entries
+	Quarantine      string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                    // why its rows are of no use; empty: they are good
+	Diverged        bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                       // replicas differ and none is known to be right: no writes
+	Mending         string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                          // why it waits for entries of its log; empty: it does not
+	Level           uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                             // the feature level in force; 0: it is of a version that knows only the first
+	Behind          []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                    // members that are not known to know the newest level that this server knows
+	Aside           bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                             // it keeps its database as it was before damage in it was repaired
+	ClearClients    []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`            // other machines that have a session in clear text; 20 at most
+	MembersIndex    uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`           // of the configuration that members are taken from
+	Backups         *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                          // none: it makes none by itself
+	Warnings        []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                        // what else is wrong with it, as sentences for operators
+	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                             // its wall clock, in Unix milliseconds; 0: it does not say
+	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"`   // newest first
+	DetailsHidden   bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`        // the request had no valid proof
+	Domain          *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                           // none: the cluster has none
+	Certificates    []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                               // of its page
+	NoAdministrator bool                   `protobuf:"varint,102,opt,name=no_administrator,json=noAdministrator,proto3" json:"no_administrator,omitempty"` // the cluster has accounts, and no person who can sign in as an administrator
+	WarningTopics   []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`        // one for each of warnings; it stays the same while the text changes
+	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`           // the topics of the problems that administrators know of
 	Files           *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
 	WebPush         *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
 	Erasure         *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
@@ -11728,6 +11817,13 @@ func (x *StatusReply) GetCertificates() []*CertificateStatus {
 		return x.Certificates
 	}
 	return nil
+}
+
+func (x *StatusReply) GetNoAdministrator() bool {
+	if x != nil {
+		return x.NoAdministrator
+	}
+	return false
 }
 
 func (x *StatusReply) GetWarningTopics() []string {
@@ -16010,16 +16106,18 @@ func (x *HookList) GetHooks() []*Hook {
 }
 
 type Hook struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Room          uint64                 `protobuf:"varint,3,opt,name=room,proto3" json:"room,omitempty"`
-	RoomName      string                 `protobuf:"bytes,4,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
-	Maker         string                 `protobuf:"bytes,5,opt,name=maker,proto3" json:"maker,omitempty"`
-	Date          int64                  `protobuf:"varint,6,opt,name=date,proto3" json:"date,omitempty"`
-	LastDate      int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"` // of its last message; 0: it was never used
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Id             uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name           string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Room           uint64                 `protobuf:"varint,3,opt,name=room,proto3" json:"room,omitempty"`
+	RoomName       string                 `protobuf:"bytes,4,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	Maker          string                 `protobuf:"bytes,5,opt,name=maker,proto3" json:"maker,omitempty"`
+	Date           int64                  `protobuf:"varint,6,opt,name=date,proto3" json:"date,omitempty"`
+	LastDate       int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"`                     // of its last message; 0: it was never used
+	MakerSuspended bool                   `protobuf:"varint,100,opt,name=maker_suspended,json=makerSuspended,proto3" json:"maker_suspended,omitempty"` // its posts are refused while one of these two is set
+	RoomArchived   bool                   `protobuf:"varint,101,opt,name=room_archived,json=roomArchived,proto3" json:"room_archived,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Hook) Reset() {
@@ -16101,6 +16199,367 @@ func (x *Hook) GetLastDate() int64 {
 	return 0
 }
 
+func (x *Hook) GetMakerSuspended() bool {
+	if x != nil {
+		return x.MakerSuspended
+	}
+	return false
+}
+
+func (x *Hook) GetRoomArchived() bool {
+	if x != nil {
+		return x.RoomArchived
+	}
+	return false
+}
+
+// TakeHook makes the caller the maker of a webhook.
+type TakeHook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"` // of a new token; none: the token stays
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeHook) Reset() {
+	*x = TakeHook{}
+	mi := &file_parley_proto_msgTypes[195]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeHook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeHook) ProtoMessage() {}
+
+func (x *TakeHook) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[195]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
+func (*TakeHook) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{195}
+}
+
+func (x *TakeHook) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *TakeHook) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+// Offboard suspends an account, and hands over or ends what it has.
+type Offboard struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"` // gets its webhooks, and those of its rooms that it is a member of; may be empty
+	EndHooks      bool                   `protobuf:"varint,4,opt,name=end_hooks,json=endHooks,proto3" json:"end_hooks,omitempty"`
+	KeepTokens    bool                   `protobuf:"varint,5,opt,name=keep_tokens,json=keepTokens,proto3" json:"keep_tokens,omitempty"`       // of bots
+	ArchiveRooms  bool                   `protobuf:"varint,6,opt,name=archive_rooms,json=archiveRooms,proto3" json:"archive_rooms,omitempty"` // those that get no owner
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Offboard) Reset() {
+	*x = Offboard{}
+	mi := &file_parley_proto_msgTypes[196]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Offboard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Offboard) ProtoMessage() {}
+
+func (x *Offboard) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[196]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
+func (*Offboard) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{196}
+}
+
+func (x *Offboard) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Offboard) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *Offboard) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *Offboard) GetEndHooks() bool {
+	if x != nil {
+		return x.EndHooks
+	}
+	return false
+}
+
+func (x *Offboard) GetKeepTokens() bool {
+	if x != nil {
+		return x.KeepTokens
+	}
+	return false
+}
+
+func (x *Offboard) GetArchiveRooms() bool {
+	if x != nil {
+		return x.ArchiveRooms
+	}
+	return false
+}
+
+type ListBelongings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBelongings) Reset() {
+	*x = ListBelongings{}
+	mi := &file_parley_proto_msgTypes[197]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBelongings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBelongings) ProtoMessage() {}
+
+func (x *ListBelongings) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[197]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
+func (*ListBelongings) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{197}
+}
+
+func (x *ListBelongings) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// Belongings is what an account would leave behind.
+type Belongings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`
+	LastAdmin     bool                   `protobuf:"varint,4,opt,name=last_admin,json=lastAdmin,proto3" json:"last_admin,omitempty"`
+	Suspended     bool                   `protobuf:"varint,5,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	Deleted       bool                   `protobuf:"varint,6,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Rooms         []*RoomOverview        `protobuf:"bytes,7,rep,name=rooms,proto3" json:"rooms,omitempty"` // the active ones that it owns, with their other owners
+	Hooks         []*Hook                `protobuf:"bytes,8,rep,name=hooks,proto3" json:"hooks,omitempty"`
+	Bots          []string               `protobuf:"bytes,9,rep,name=bots,proto3" json:"bots,omitempty"`                             // whose token it got
+	OtherBots     []string               `protobuf:"bytes,10,rep,name=other_bots,json=otherBots,proto3" json:"other_bots,omitempty"` // of which it is not known who got the token
+	Invites       []*OpenInvite          `protobuf:"bytes,11,rep,name=invites,proto3" json:"invites,omitempty"`
+	Devices       []*Device              `protobuf:"bytes,12,rep,name=devices,proto3" json:"devices,omitempty"`
+	More          bool                   `protobuf:"varint,13,opt,name=more,proto3" json:"more,omitempty"` // a list is cut short
+	ResetLinks    uint32                 `protobuf:"varint,14,opt,name=reset_links,json=resetLinks,proto3" json:"reset_links,omitempty"`
+	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`   // which its deletion closes
+	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"` // which its erasure closes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Belongings) Reset() {
+	*x = Belongings{}
+	mi := &file_parley_proto_msgTypes[198]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Belongings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Belongings) ProtoMessage() {}
+
+func (x *Belongings) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[198]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
+func (*Belongings) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{198}
+}
+
+func (x *Belongings) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *Belongings) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Belongings) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+func (x *Belongings) GetLastAdmin() bool {
+	if x != nil {
+		return x.LastAdmin
+	}
+	return false
+}
+
+func (x *Belongings) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
+func (x *Belongings) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *Belongings) GetRooms() []*RoomOverview {
+	if x != nil {
+		return x.Rooms
+	}
+	return nil
+}
+
+func (x *Belongings) GetHooks() []*Hook {
+	if x != nil {
+		return x.Hooks
+	}
+	return nil
+}
+
+func (x *Belongings) GetBots() []string {
+	if x != nil {
+		return x.Bots
+	}
+	return nil
+}
+
+func (x *Belongings) GetOtherBots() []string {
+	if x != nil {
+		return x.OtherBots
+	}
+	return nil
+}
+
+func (x *Belongings) GetInvites() []*OpenInvite {
+	if x != nil {
+		return x.Invites
+	}
+	return nil
+}
+
+func (x *Belongings) GetDevices() []*Device {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+func (x *Belongings) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *Belongings) GetResetLinks() uint32 {
+	if x != nil {
+		return x.ResetLinks
+	}
+	return 0
+}
+
+func (x *Belongings) GetGroups() uint32 {
+	if x != nil {
+		return x.Groups
+	}
+	return 0
+}
+
+func (x *Belongings) GetReports() uint32 {
+	if x != nil {
+		return x.Reports
+	}
+	return 0
+}
+
 // CreateBot makes an account that logs in with its token as the password.
 type CreateBot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -16112,7 +16571,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16124,7 +16583,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16137,7 +16596,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *CreateBot) GetName() string {
@@ -16164,7 +16623,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16176,7 +16635,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16189,7 +16648,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -16217,7 +16676,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16229,7 +16688,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16242,7 +16701,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -16267,7 +16726,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16279,7 +16738,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16292,7 +16751,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 type ImportSiteReply struct {
@@ -16304,7 +16763,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16316,7 +16775,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16329,7 +16788,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -16348,7 +16807,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16360,7 +16819,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16373,7 +16832,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -16396,7 +16855,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16408,7 +16867,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16421,7 +16880,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -16581,7 +17040,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xb2\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xd5\x02\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -16594,7 +17053,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x11\n" +
 	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
 	"\thas_token\x18\xa3\x02 \x01(\bR\bhasToken\x12\x1d\n" +
-	"\tunclaimed\x18\xa4\x02 \x01(\bR\tunclaimed\"\x1d\n" +
+	"\tunclaimed\x18\xa4\x02 \x01(\bR\tunclaimed\x12!\n" +
+	"\ftoken_holder\x18d \x01(\tR\vtokenHolder\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -16673,7 +17133,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xa4#\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xd4$\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -16782,7 +17242,10 @@ const file_parley_proto_rawDesc = "" +
 	"list_hooks\x18\xa4\x02 \x01(\v2\x14.parley.v1.ListHooksH\x00R\tlistHooks\x126\n" +
 	"\n" +
 	"create_bot\x18\xa5\x02 \x01(\v2\x14.parley.v1.CreateBotH\x00R\tcreateBot\x12=\n" +
-	"\rset_bot_token\x18\xa6\x02 \x01(\v2\x16.parley.v1.SetBotTokenH\x00R\vsetBotTokenB\x06\n" +
+	"\rset_bot_token\x18\xa6\x02 \x01(\v2\x16.parley.v1.SetBotTokenH\x00R\vsetBotToken\x122\n" +
+	"\boffboard\x18\xac\x02 \x01(\v2\x13.parley.v1.OffboardH\x00R\boffboard\x123\n" +
+	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12E\n" +
+	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongingsB\x06\n" +
 	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -16859,11 +17322,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Resume\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
 	"\rResetPassword\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\":\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"N\n" +
 	"\n" +
 	"CleanRooms\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\adeleted\x18\x02 \x01(\bR\adeleted\"+\n" +
+	"\adeleted\x18\x02 \x01(\bR\adeleted\x12\x12\n" +
+	"\x04spam\x18d \x01(\bR\x04spam\"+\n" +
 	"\n" +
 	"LeaveRooms\x12\x1d\n" +
 	"\n" +
@@ -16981,12 +17445,13 @@ const file_parley_proto_rawDesc = "" +
 	"\freplies_only\x18\x8e\x01 \x01(\bR\vrepliesOnly\x12\x15\n" +
 	"\x05added\x18\x8f\x01 \x01(\bR\x05added\x12\x17\n" +
 	"\x06erased\x18\x8e\x02 \x01(\x04R\x06erased\x12$\n" +
-	"\rretention_sec\x18\x8f\x02 \x01(\x03R\fretentionSec\"H\n" +
+	"\rretention_sec\x18\x8f\x02 \x01(\x03R\fretentionSec\"f\n" +
 	"\n" +
 	"RoomMember\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05owner\x18\x03 \x01(\bR\x05owner\"\xa6\x01\n" +
+	"\x05owner\x18\x03 \x01(\bR\x05owner\x12\x1c\n" +
+	"\tsuspended\x18d \x01(\bR\tsuspended\"\xa6\x01\n" +
 	"\aListing\x128\n" +
 	"\rconversations\x18\x01 \x03(\v2\x12.parley.v1.SummaryR\rconversations\x12/\n" +
 	"\amembers\x18\x02 \x03(\v2\x15.parley.v1.RoomMemberR\amembers\x12\x12\n" +
@@ -17046,7 +17511,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\"C\n" +
 	"\x06People\x12%\n" +
 	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.PersonR\x04list\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xec\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x8a\x02\n" +
 	"\x06Person\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -17057,7 +17522,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05admin\x18\a \x01(\bR\x05admin\x12\x14\n" +
 	"\x05guest\x18\b \x01(\bR\x05guest\x12\x14\n" +
 	"\x05photo\x18\t \x01(\tR\x05photo\x12\x11\n" +
-	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\">\n" +
+	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
+	"\tsuspended\x18d \x01(\bR\tsuspended\">\n" +
 	"\x06Typing\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\"f\n" +
@@ -17152,7 +17618,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tteam_name\x18\x8d\x01 \x01(\tR\bteamName\x12 \n" +
 	"\vedit_always\x18\x8e\x01 \x01(\bR\n" +
 	"editAlways\x12\x1c\n" +
-	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xd1\t\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\x89\n" +
+	"\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -17186,7 +17653,10 @@ const file_parley_proto_rawDesc = "" +
 	"\apreview\x18\x8f\x02 \x01(\v2\x19.parley.v1.ErasurePreviewR\apreview\x120\n" +
 	"\areports\x18\x90\x02 \x01(\v2\x15.parley.v1.ReportListR\areports\x120\n" +
 	"\aactions\x18\x91\x02 \x01(\v2\x15.parley.v1.ActionListR\aactions\x12*\n" +
-	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\"\x86\x03\n" +
+	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\x126\n" +
+	"\n" +
+	"belongings\x18\xac\x02 \x01(\v2\x15.parley.v1.BelongingsR\n" +
+	"belongings\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -17298,7 +17768,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xc3\r\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xee\r\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -17351,7 +17821,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\x12%\n" +
 	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\x12/\n" +
 	"\x06domain\x18d \x01(\v2\x17.parley.v1.DomainStatusR\x06domain\x12@\n" +
-	"\fcertificates\x18e \x03(\v2\x1c.parley.v1.CertificateStatusR\fcertificates\x12&\n" +
+	"\fcertificates\x18e \x03(\v2\x1c.parley.v1.CertificateStatusR\fcertificates\x12)\n" +
+	"\x10no_administrator\x18f \x01(\bR\x0fnoAdministrator\x12&\n" +
 	"\x0ewarning_topics\x18\xbe\x01 \x03(\tR\rwarningTopics\x12$\n" +
 	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\x12,\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
@@ -17676,7 +18147,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tListHooks\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"1\n" +
 	"\bHookList\x12%\n" +
-	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xa2\x01\n" +
+	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xf0\x01\n" +
 	"\x04Hook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -17684,7 +18155,44 @@ const file_parley_proto_rawDesc = "" +
 	"\troom_name\x18\x04 \x01(\tR\broomName\x12\x14\n" +
 	"\x05maker\x18\x05 \x01(\tR\x05maker\x12\x12\n" +
 	"\x04date\x18\x06 \x01(\x03R\x04date\x12\x1b\n" +
-	"\tlast_date\x18\a \x01(\x03R\blastDate\"3\n" +
+	"\tlast_date\x18\a \x01(\x03R\blastDate\x12'\n" +
+	"\x0fmaker_suspended\x18d \x01(\bR\x0emakerSuspended\x12#\n" +
+	"\rroom_archived\x18e \x01(\bR\froomArchived\".\n" +
+	"\bTakeHook\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xa3\x01\n" +
+	"\bOffboard\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\x12\x1b\n" +
+	"\tend_hooks\x18\x04 \x01(\bR\bendHooks\x12\x1f\n" +
+	"\vkeep_tokens\x18\x05 \x01(\bR\n" +
+	"keepTokens\x12#\n" +
+	"\rarchive_rooms\x18\x06 \x01(\bR\farchiveRooms\"$\n" +
+	"\x0eListBelongings\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xed\x03\n" +
+	"\n" +
+	"Belongings\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x1d\n" +
+	"\n" +
+	"last_admin\x18\x04 \x01(\bR\tlastAdmin\x12\x1c\n" +
+	"\tsuspended\x18\x05 \x01(\bR\tsuspended\x12\x18\n" +
+	"\adeleted\x18\x06 \x01(\bR\adeleted\x12-\n" +
+	"\x05rooms\x18\a \x03(\v2\x17.parley.v1.RoomOverviewR\x05rooms\x12%\n" +
+	"\x05hooks\x18\b \x03(\v2\x0f.parley.v1.HookR\x05hooks\x12\x12\n" +
+	"\x04bots\x18\t \x03(\tR\x04bots\x12\x1d\n" +
+	"\n" +
+	"other_bots\x18\n" +
+	" \x03(\tR\totherBots\x12/\n" +
+	"\ainvites\x18\v \x03(\v2\x15.parley.v1.OpenInviteR\ainvites\x12+\n" +
+	"\adevices\x18\f \x03(\v2\x11.parley.v1.DeviceR\adevices\x12\x12\n" +
+	"\x04more\x18\r \x01(\bR\x04more\x12\x1f\n" +
+	"\vreset_links\x18\x0e \x01(\rR\n" +
+	"resetLinks\x12\x16\n" +
+	"\x06groups\x18\x0f \x01(\rR\x06groups\x12\x18\n" +
+	"\areports\x18\x10 \x01(\rR\areports\"3\n" +
 	"\tCreateBot\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\"5\n" +
@@ -17807,13 +18315,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xf0\b\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xab\t\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
 	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x128\n" +
 	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x123\n" +
-	"\aDevices\x12\x16.parley.v1.ListDevices\x1a\x10.parley.v1.Reply\x125\n" +
+	"\aDevices\x12\x16.parley.v1.ListDevices\x1a\x10.parley.v1.Reply\x129\n" +
+	"\n" +
+	"Belongings\x12\x19.parley.v1.ListBelongings\x1a\x10.parley.v1.Reply\x125\n" +
 	"\x05Rooms\x12\x17.parley.v1.ListAllRooms\x1a\x13.parley.v1.RoomList\x12=\n" +
 	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReply\x127\n" +
 	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Reply\x125\n" +
@@ -17844,7 +18354,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 202)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 206)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),              // 0: parley.v1.RaftKind
 	(Placement)(0),             // 1: parley.v1.Placement
@@ -18053,13 +18563,17 @@ var file_parley_proto_goTypes = []any{
 	(*ListHooks)(nil),          // 204: parley.v1.ListHooks
 	(*HookList)(nil),           // 205: parley.v1.HookList
 	(*Hook)(nil),               // 206: parley.v1.Hook
-	(*CreateBot)(nil),          // 207: parley.v1.CreateBot
-	(*SetBotToken)(nil),        // 208: parley.v1.SetBotToken
-	(*Relay)(nil),              // 209: parley.v1.Relay
-	(*ImportSiteRequest)(nil),  // 210: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),    // 211: parley.v1.ImportSiteReply
-	(*ImportBatch)(nil),        // 212: parley.v1.ImportBatch
-	(*PostCounts)(nil),         // 213: parley.v1.PostCounts
+	(*TakeHook)(nil),           // 207: parley.v1.TakeHook
+	(*Offboard)(nil),           // 208: parley.v1.Offboard
+	(*ListBelongings)(nil),     // 209: parley.v1.ListBelongings
+	(*Belongings)(nil),         // 210: parley.v1.Belongings
+	(*CreateBot)(nil),          // 211: parley.v1.CreateBot
+	(*SetBotToken)(nil),        // 212: parley.v1.SetBotToken
+	(*Relay)(nil),              // 213: parley.v1.Relay
+	(*ImportSiteRequest)(nil),  // 214: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),    // 215: parley.v1.ImportSiteReply
+	(*ImportBatch)(nil),        // 216: parley.v1.ImportBatch
+	(*PostCounts)(nil),         // 217: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	16,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -18088,7 +18602,7 @@ var file_parley_proto_depIdxs = []int32{
 	22,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	114, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
 	159, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	209, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	213, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	30,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	33,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
 	37,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
@@ -18176,182 +18690,192 @@ var file_parley_proto_depIdxs = []int32{
 	202, // 111: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
 	203, // 112: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
 	204, // 113: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	207, // 114: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	208, // 115: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	1,   // 116: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	63,  // 117: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	131, // 118: parley.v1.Hit.message:type_name -> parley.v1.Message
-	77,  // 119: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	80,  // 120: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	86,  // 121: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	2,   // 122: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	87,  // 123: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	87,  // 124: parley.v1.Edit.in:type_name -> parley.v1.Where
-	87,  // 125: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	87,  // 126: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	87,  // 127: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	87,  // 128: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	95,  // 129: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	96,  // 130: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	87,  // 131: parley.v1.React.in:type_name -> parley.v1.Where
-	87,  // 132: parley.v1.Pin.in:type_name -> parley.v1.Where
-	87,  // 133: parley.v1.Follow.in:type_name -> parley.v1.Where
-	87,  // 134: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	3,   // 135: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	87,  // 136: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	87,  // 137: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	4,   // 138: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	108, // 139: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	5,   // 140: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	87,  // 141: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	112, // 142: parley.v1.People.list:type_name -> parley.v1.Person
-	87,  // 143: parley.v1.Typing.in:type_name -> parley.v1.Where
-	116, // 144: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	115, // 145: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	43,  // 146: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	122, // 147: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	133, // 148: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	134, // 149: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	126, // 150: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	135, // 151: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	124, // 152: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	125, // 153: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	123, // 154: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	6,   // 155: parley.v1.Reply.class:type_name -> parley.v1.Class
-	127, // 156: parley.v1.Reply.result:type_name -> parley.v1.Result
-	128, // 157: parley.v1.Reply.page:type_name -> parley.v1.Page
-	129, // 158: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	130, // 159: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	62,  // 160: parley.v1.Reply.found:type_name -> parley.v1.Found
-	97,  // 161: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	76,  // 162: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	79,  // 163: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	32,  // 164: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	85,  // 165: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	29,  // 166: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	107, // 167: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	111, // 168: parley.v1.Reply.people:type_name -> parley.v1.People
-	179, // 169: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	191, // 170: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	194, // 171: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	196, // 172: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	199, // 173: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	205, // 174: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	131, // 175: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	1,   // 176: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	115, // 177: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	149, // 178: parley.v1.Message.files:type_name -> parley.v1.File
-	7,   // 179: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	132, // 180: parley.v1.Push.event:type_name -> parley.v1.Event
-	131, // 181: parley.v1.Push.message:type_name -> parley.v1.Message
-	95,  // 182: parley.v1.Push.read:type_name -> parley.v1.Summary
-	117, // 183: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	114, // 184: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	8,   // 185: parley.v1.Closing.why:type_name -> parley.v1.Why
-	9,   // 186: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	142, // 187: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	125, // 188: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	143, // 189: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	141, // 190: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	138, // 191: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	140, // 192: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	161, // 193: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	181, // 194: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	201, // 195: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	213, // 196: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	139, // 197: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	148, // 198: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	40,  // 199: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	152, // 200: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	126, // 201: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	149, // 202: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	126, // 203: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	149, // 204: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	160, // 205: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	160, // 206: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	160, // 207: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	160, // 208: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	160, // 209: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	160, // 210: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	160, // 211: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	163, // 212: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	149, // 213: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	171, // 214: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	87,  // 215: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	10,  // 216: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	171, // 217: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	180, // 218: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	10,  // 219: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	182, // 220: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	87,  // 221: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	87,  // 222: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	87,  // 223: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	192, // 224: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	11,  // 225: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	160, // 226: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	197, // 227: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	63,  // 228: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	200, // 229: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	87,  // 230: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	87,  // 231: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	206, // 232: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	14,  // 233: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	19,  // 234: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	157, // 235: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	12,  // 236: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	46,  // 237: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	136, // 238: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	153, // 239: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	155, // 240: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	144, // 241: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	28,  // 242: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	31,  // 243: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	75,  // 244: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	78,  // 245: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	84,  // 246: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	145, // 247: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	27,  // 248: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	21,  // 249: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	164, // 250: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	165, // 251: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	167, // 252: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	169, // 253: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	193, // 254: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	210, // 255: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	212, // 256: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	153, // 257: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	155, // 258: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	14,  // 259: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	20,  // 260: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	158, // 261: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	13,  // 262: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	121, // 263: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	137, // 264: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	154, // 265: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	156, // 266: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	147, // 267: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	29,  // 268: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	32,  // 269: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	76,  // 270: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	126, // 271: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	85,  // 272: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	146, // 273: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	126, // 274: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	18,  // 275: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	162, // 276: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	166, // 277: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	168, // 278: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	170, // 279: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	126, // 280: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	211, // 281: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	126, // 282: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	154, // 283: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	156, // 284: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	259, // [259:285] is the sub-list for method output_type
-	233, // [233:259] is the sub-list for method input_type
-	233, // [233:233] is the sub-list for extension type_name
-	233, // [233:233] is the sub-list for extension extendee
-	0,   // [0:233] is the sub-list for field type_name
+	211, // 114: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	212, // 115: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	208, // 116: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	207, // 117: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	209, // 118: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	1,   // 119: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	63,  // 120: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	131, // 121: parley.v1.Hit.message:type_name -> parley.v1.Message
+	77,  // 122: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	80,  // 123: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	86,  // 124: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	2,   // 125: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	87,  // 126: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	87,  // 127: parley.v1.Edit.in:type_name -> parley.v1.Where
+	87,  // 128: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	87,  // 129: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	87,  // 130: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	87,  // 131: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	95,  // 132: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	96,  // 133: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	87,  // 134: parley.v1.React.in:type_name -> parley.v1.Where
+	87,  // 135: parley.v1.Pin.in:type_name -> parley.v1.Where
+	87,  // 136: parley.v1.Follow.in:type_name -> parley.v1.Where
+	87,  // 137: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	3,   // 138: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	87,  // 139: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	87,  // 140: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	4,   // 141: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	108, // 142: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	5,   // 143: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	87,  // 144: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	112, // 145: parley.v1.People.list:type_name -> parley.v1.Person
+	87,  // 146: parley.v1.Typing.in:type_name -> parley.v1.Where
+	116, // 147: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	115, // 148: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	43,  // 149: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	122, // 150: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	133, // 151: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	134, // 152: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	126, // 153: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	135, // 154: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	124, // 155: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	125, // 156: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	123, // 157: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	6,   // 158: parley.v1.Reply.class:type_name -> parley.v1.Class
+	127, // 159: parley.v1.Reply.result:type_name -> parley.v1.Result
+	128, // 160: parley.v1.Reply.page:type_name -> parley.v1.Page
+	129, // 161: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	130, // 162: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	62,  // 163: parley.v1.Reply.found:type_name -> parley.v1.Found
+	97,  // 164: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	76,  // 165: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	79,  // 166: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	32,  // 167: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	85,  // 168: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	29,  // 169: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	107, // 170: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	111, // 171: parley.v1.Reply.people:type_name -> parley.v1.People
+	179, // 172: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	191, // 173: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	194, // 174: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	196, // 175: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	199, // 176: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	205, // 177: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	210, // 178: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	131, // 179: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	1,   // 180: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	115, // 181: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	149, // 182: parley.v1.Message.files:type_name -> parley.v1.File
+	7,   // 183: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	132, // 184: parley.v1.Push.event:type_name -> parley.v1.Event
+	131, // 185: parley.v1.Push.message:type_name -> parley.v1.Message
+	95,  // 186: parley.v1.Push.read:type_name -> parley.v1.Summary
+	117, // 187: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	114, // 188: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	8,   // 189: parley.v1.Closing.why:type_name -> parley.v1.Why
+	9,   // 190: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	142, // 191: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	125, // 192: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	143, // 193: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	141, // 194: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	138, // 195: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	140, // 196: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	161, // 197: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	181, // 198: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	201, // 199: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	217, // 200: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	139, // 201: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	148, // 202: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	40,  // 203: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	152, // 204: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	126, // 205: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	149, // 206: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	126, // 207: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	149, // 208: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	160, // 209: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	160, // 210: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	160, // 211: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	160, // 212: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	160, // 213: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	160, // 214: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	160, // 215: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	163, // 216: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	149, // 217: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	171, // 218: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	87,  // 219: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	10,  // 220: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	171, // 221: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	180, // 222: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	10,  // 223: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	182, // 224: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	87,  // 225: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	87,  // 226: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	87,  // 227: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	192, // 228: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	11,  // 229: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	160, // 230: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	197, // 231: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	63,  // 232: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	200, // 233: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	87,  // 234: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	87,  // 235: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	206, // 236: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	86,  // 237: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	206, // 238: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	77,  // 239: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	80,  // 240: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	14,  // 241: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	19,  // 242: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	157, // 243: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	12,  // 244: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	46,  // 245: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	136, // 246: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	153, // 247: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	155, // 248: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	144, // 249: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	28,  // 250: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	31,  // 251: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	75,  // 252: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	78,  // 253: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	209, // 254: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	84,  // 255: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	145, // 256: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	27,  // 257: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	21,  // 258: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	164, // 259: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	165, // 260: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	167, // 261: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	169, // 262: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	193, // 263: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	214, // 264: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	216, // 265: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	153, // 266: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	155, // 267: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	14,  // 268: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	20,  // 269: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	158, // 270: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	13,  // 271: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	121, // 272: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	137, // 273: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	154, // 274: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	156, // 275: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	147, // 276: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	29,  // 277: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	32,  // 278: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	76,  // 279: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	126, // 280: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	126, // 281: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	85,  // 282: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	146, // 283: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	126, // 284: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	18,  // 285: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	162, // 286: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	166, // 287: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	168, // 288: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	170, // 289: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	126, // 290: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	215, // 291: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	126, // 292: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	154, // 293: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	156, // 294: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	268, // [268:295] is the sub-list for method output_type
+	241, // [241:268] is the sub-list for method input_type
+	241, // [241:241] is the sub-list for extension type_name
+	241, // [241:241] is the sub-list for extension extendee
+	0,   // [0:241] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -18452,6 +18976,9 @@ func file_parley_proto_init() {
 		(*Call_ListHooks)(nil),
 		(*Call_CreateBot)(nil),
 		(*Call_SetBotToken)(nil),
+		(*Call_Offboard)(nil),
+		(*Call_TakeHook)(nil),
+		(*Call_ListBelongings)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -18459,7 +18986,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   202,
+			NumMessages:   206,
 			NumExtensions: 0,
 			NumServices:   5,
 		},
