@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -152,13 +153,22 @@ func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Req
 		"Content-Encoding": {"aes128gcm"},
 		"Content-Type":     {"application/octet-stream"},
 		"Ttl":              {strconv.Itoa(int(ttl.Seconds()))},
-		"Topic":            {topic(tag(n.Content), n.Auth)},
 		"Urgency":          {"high"}, // or a phone that saves power gets it late
 		"User-Agent":       {"Parley"},
 		// Not sent. It lets net/http repeat the request if the service has just closed the idle connection.
 		"Idempotency-Key": nil,
 	}
+	if !isGoogle(endpoint.Hostname()) {
+		req.Header.Set("Topic", topic(tag(n.Content), n.Auth))
+	}
 	return req, nil
+}
+
+// isGoogle says that a service takes a topic for a collapse key. It keeps only four of those for a device that is offline, and slows
+// such messages down. The host decides, because the service has another name if an operator lists it in push-hosts.
+func isGoogle(host string) bool {
+	host = strings.ToLower(host)
+	return strings.HasSuffix(host, ".googleapis.com") || strings.HasSuffix(host, ".google.com")
 }
 
 var errBadEndpoint = errors.New("the endpoint is not a valid URL")

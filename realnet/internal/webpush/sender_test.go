@@ -106,6 +106,16 @@ func TestTopic(t *testing.T) {
 	}
 }
 
+// Google gets no topic. These requests are only made, and not sent.
+func TestNoTopicForGoogle(t *testing.T) {
+	for host, want := range map[string]bool{"fcm.googleapis.com": false, "jmt17.google.com:443": false, "web.push.apple.com": true} {
+		req, err := newSender(t).request(t.Context(), mentionAt("https://"+host+"/x"))
+		if err != nil || (req.Header.Get("Topic") != "") != want {
+			t.Errorf("%s: %v, %v", host, req, err)
+		}
+	}
+}
+
 // Each status has its outcome. Why has the service's error code, and never the endpoint's path.
 func TestStatuses(t *testing.T) {
 	service, s := pushtest.Start(t), newSender(t)
