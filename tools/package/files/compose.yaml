@@ -13,7 +13,7 @@ x-server: &server
   image: localhost/parley-chat:latest
   pull_policy: never
   network_mode: host # without TLS the page is served only on loopback
-  restart: unless-stopped
+  restart: always # after a reboot, older versions of Podman start no container that has unless-stopped
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
