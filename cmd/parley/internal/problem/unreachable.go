@@ -38,6 +38,8 @@ func Reason(err error) string {
 	return text
 }
 
+const noServer = "no server can be reached; "
+
 // Reasons names all servers and why they cannot be reached, those with the same reason together.
 func Reasons(list []client.Unreachable) string {
 	var reasons []string
@@ -52,7 +54,7 @@ func Reasons(list []client.Unreachable) string {
 	for i, why := range reasons {
 		reasons[i] = strings.Join(servers[why], ", ") + ": " + why
 	}
-	return "no server can be reached; " + strings.Join(reasons, "; ")
+	return noServer + strings.Join(reasons, "; ")
 }
 
 // NoServer is the problem when none answers.

@@ -239,7 +239,7 @@ func readInvitation(ctx context.Context, text string) (in trust.Invitation, err 
 		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join " + shell.Word(text)}
 	}
 	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
-		return in, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "it is the one line that parley invite or parleyd init has printed"}
+		return in, problem.BadLink(err, "it is the one line that parley invite or parleyd init has printed")
 	}
 	return in, nil
 }
@@ -272,7 +272,7 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 	a.Trust(in.ClusterKeys())
 	server, err := a.AnyServer(ctx)
 	if err != nil {
-		return err
+		return problem.InviteUnreachable(err, in.Servers)
 	}
 	if a.Settings.Record != "" {
 		if err := a.StartRecording(ctx); err != nil {

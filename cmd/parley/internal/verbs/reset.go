@@ -128,7 +128,7 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 
 func readResetLink(ctx context.Context, text string) (link trust.ResetLink, err error) {
 	if link, err = trust.ResolveResetLink(ctx, text); err != nil {
-		return link, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "an administrator makes one with parley user reset NAME"}
+		return link, problem.BadLink(err, "an administrator makes one with parley user reset NAME")
 	}
 	return link, nil
 }

@@ -1,0 +1,43 @@
+package problem
+
+import (
+	"crypto/tls"
+	"errors"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/exit"
+)
+
+// BadLink is the problem of an invite or a reset link that cannot be opened. hint is for one whose text is wrong.
+func BadLink(err error, hint string) *Error {
+	switch {
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		hint = "this machine does not trust the page's certificate. Check its clock. For a private CA, install its root, or on Linux name it in SSL_CERT_FILE"
+	case errors.As(err, new(*url.Error)):
+		hint = "the link's page must be reachable from here: try the link in a browser. If you need a proxy, set HTTPS_PROXY"
+	}
+	return &Error{Exit: exit.Data, Text: err.Error(), Hint: hint}
+}
+
+// InviteUnreachable says what must be reachable, if err is that none of an invite's servers answers.
+func InviteUnreachable(err error, servers []string) error {
+	p, ok := errors.AsType[*Error](err)
+	if !ok || !strings.HasPrefix(p.Text, noServer) {
+		return err
+	}
+	isPublic := func(server string) bool {
+		a, err := netip.ParseAddrPort(server)
+		return err != nil || a.Addr().IsGlobalUnicast() && !a.Addr().IsPrivate()
+	}
+	p.Hint = "parley connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") + " must run, and be reachable from here. "
+	if slices.ContainsFunc(servers, isPublic) {
+		p.Hint += "Ask whoever runs them to open that port, or use a browser"
+	} else {
+		p.Hint += "A private address works only in its own network or a VPN. From elsewhere use a browser, " +
+			"or have the server started with --advertise PUBLIC_NAME:PORT --listen :PORT"
+	}
+	return p
+}
