@@ -47,6 +47,7 @@ func Report(err error, w io.Writer) int {
 	if err == nil {
 		return ExitOK
 	}
+	err = explainPermission(err)
 	code, hint := ExitNo, ""
 	var exit *Error
 	switch {
