@@ -127,7 +127,7 @@ var rooms = []room{
 	{name: "realnet/internal/pause"},
 	{name: "realnet/internal/hostport"},
 	{name: "realnet/internal/logfilter"},
-	{name: "realnet/internal/media", ours: "core/chat", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
+	{name: "realnet/internal/media", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
 	{name: "realnet/internal/socket", ours: inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
@@ -145,7 +145,7 @@ var rooms = []room{
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
 		machines + " core/successor realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
-		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
+		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
@@ -225,7 +225,7 @@ var rooms = []room{
 		"cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},
-	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status storage") +
+	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust",
 		modules: "github.com/spf13 golang.org/x/term"},

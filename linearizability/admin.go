@@ -34,7 +34,7 @@ var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSu
 	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe,
 	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
 	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
-	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther,
+	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther, AdminAgeByDate, AdminAgeFromImport,
 	AdminOffboard, AdminTakeHook}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
@@ -91,7 +91,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return sp.eraseUser(s, st)
 	case AdminDeleteRoom:
 		return sp.deleteRoom(s, st)
-	case AdminRetention, AdminRoomRetention, AdminKeepForever:
+	case AdminRetention, AdminRoomRetention, AdminKeepForever, AdminAgeByDate, AdminAgeFromImport:
 		return sp.setRetention(s, st)
 	}
 	acct := s.names[st.key]

@@ -186,6 +186,10 @@ func (o *operation) erasureDeed() string {
 		return "deletes " + o.roomName()
 	case AdminRetention:
 		return fmt.Sprintf("sets the cluster's retention to %d s", o.seconds)
+	case AdminAgeByDate:
+		return "lets imported messages age by their dates"
+	case AdminAgeFromImport:
+		return "lets imported messages age from their import"
 	case AdminRoomRetention:
 		return fmt.Sprintf("sets the retention of %s to %d s", o.roomName(), o.seconds)
 	}

@@ -100,6 +100,9 @@ func TestRetentionErasesNothingEarly(t *testing.T) {
 		aged = set + "d1 send bob m1 = 11,12#1 @14; wait 4s; d1 send bob m2 = 11,12#2 @15; wait 6s;"
 		log  = aged + "d1 passwd = @17; entry @14 d1 2 1000; entry @15 d1 3 5000; entry @17 d1 4 11000;"
 		push = "sub 1 d2 0; push 1 1 @14 erased 11,12#1;"
+
+		byDate     = set + "operator admin age-by-date - = @14;"
+		importGone = oldHidden + finishedOld + "d2 room messages room=22 limit=9 = room=22 first=3 last=2 @26"
 	)
 	timed := never0
 	timed.Clock = ClockMono
@@ -113,6 +116,10 @@ func TestRetentionErasesNothingEarly(t *testing.T) {
 		{withoutPositions(timed), aged + read + "= last 2 first=3 @16", Illegal},
 		{timed, aged + "operator admin retention - seconds=60 = @16; wait 9s;" + read + "= 2:11:m2 last 2 first=2 @17", Pass},
 		{timed, aged + "operator admin retention - seconds=60 = @16; wait 9s;" + read + "= last 2 first=3 @17", Illegal},
+		{timed, set + importGone, Illegal},
+		{timed, byDate + importGone, Pass},
+		{timed, byDate + "operator admin age-from-import - = @15;" + importGone, Illegal},
+		{timed, byDate + "d1 send bob m1 = 11,12#1 @15;" + read + "= last 1 first=2 @16", Illegal},
 		{timed, aged + push + "push 1 2 @15 11,12#2 11:m2", Pass},
 		{timed, aged + push + "push 1 2 @15 erased 11,12#2", Illegal},
 		{never0, "a: " + read + ";" + log + "a = 2:11:m2 last 2 first=2 @16", Pass},

@@ -27,13 +27,17 @@ type settings struct {
 	limits     roomLimits
 	retention  uint64 // of the cluster, in seconds
 
-	guestInvite bool // there has been one
+	guestInvite   bool // there has been one
+	importsByDate bool // see AdminAgeByDate
 }
 
 func (v settings) hash() key {
 	k := v.limits.addTo(cellKey(settingsCell, int32(v.maxDevices)))
 	if v.retention != 0 {
 		k = k.with(3).with(v.retention)
+	}
+	if v.importsByDate {
+		k = k.with(165)
 	}
 	if v.guestInvite {
 		k = k.with(2)

@@ -16,6 +16,8 @@ const (
 	AdminRetention     = "retention"      // Seconds, for the cluster; 0: it keeps everything
 	AdminRoomRetention = "room-retention" // Room Seconds; 0: as the cluster
 	AdminKeepForever   = "keep-forever"   // Room
+	AdminAgeByDate     = "age-by-date"    // imported messages may be of any age, because a history lacks their dates
+	AdminAgeFromImport = "age-from-import"
 )
 
 const (
@@ -24,15 +26,14 @@ const (
 )
 
 func (o *operation) setsRetention() bool {
-	kind := o.adminKind()
-	return kind == AdminRetention || kind == AdminRoomRetention || kind == AdminKeepForever
+	return o.isKind(AdminRetention, AdminRoomRetention, AdminKeepForever, AdminAgeByDate, AdminAgeFromImport)
 }
 
 func (sp *spec) setRetention(s *state, st *step) outcome {
 	if st.seconds > maxRetentionSec {
 		return outcome{code: "E_BAD_RETENTION"}
 	}
-	if st.adminKind() == AdminRetention {
+	if st.isKind(AdminRetention, AdminAgeByDate, AdminAgeFromImport) {
 		sp.setClusterRetention(s, st)
 		return outcome{}
 	}
@@ -53,7 +54,7 @@ func (sp *spec) setRetention(s *state, st *step) outcome {
 
 func (sp *spec) setClusterRetention(s *state, st *step) {
 	next := s.settings
-	if next.retention != 0 {
+	if next.retention != 0 || next.importsByDate {
 		for r := range s.eachRoom {
 			r.endRetention(s, st)
 			s.setRoom(r)
@@ -66,7 +67,11 @@ func (sp *spec) setClusterRetention(s *state, st *step) {
 			}
 		}
 	}
-	next.retention = st.seconds
+	if st.isKind(AdminRetention) {
+		next.retention = st.seconds
+	} else {
+		next.importsByDate = st.isKind(AdminAgeByDate)
+	}
 	s.setSettings(next)
 }
 
@@ -90,7 +95,7 @@ func (r *room) retentionIn(s *state) uint64 {
 // isOld says that a retention is in force, and that a message may have reached that age.
 func (r *room) isOld(s *state, m *message, by instant) bool {
 	seconds := r.retentionIn(s)
-	return seconds != 0 && m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by)
+	return seconds != 0 && (s.settings.importsByDate && m.op.importsMessage() || m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
 }
 
 // mayBeExpired says whether retention may have erased the messages up to seq.

@@ -88,6 +88,9 @@ func (a *admin) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamin
 		return ctx.Err()
 	}
 	found, err := f.store.Recover(ctx)
+	if err == nil && f.disk.away.Load() { // only scan may tell the replica that it is back
+		err = blob.ErrAway
+	}
 	if err != nil {
 		return status.Errorf(codes.Internal, "list the files: %v", err)
 	}

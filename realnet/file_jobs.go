@@ -23,7 +23,8 @@ import (
 // files moves the bytes of people's files, as the replica decides (core/replica/files.go). Nothing here waits in the loop, and no
 // error here stops the server.
 //
-//   - file_jobs.go: the replica's jobs, and the scan at the start.
+//   - file_jobs.go: the replica's jobs.
+//   - file_disk.go: the scan, and a disk that is away, fills up or refuses writes.
 //   - file_fetch.go: how one server fetches a file from another.
 //   - file_transfers.go: uploads and downloads, for gRPC and for the page.
 //   - file_service.go: their gRPC streams.
@@ -35,6 +36,7 @@ type files struct {
 	server *Server
 	store  *blob.Store
 	soft   int64 // see space
+	disk   fileDisk
 
 	copied    bool      // the server's directory may be a copy
 	firstCopy sync.Once // which may have made the folder
@@ -42,7 +44,7 @@ type files struct {
 	ctx     context.Context // ends with the loop
 	stop    context.CancelFunc
 	working sync.WaitGroup // a goroutine for each job. The replica bounds those of each kind
-	scanned chan struct{}  // closed when the replica has been told what is on the disk
+	scanned chan struct{}  // closed when the replica has been told what is on the disk, or that it is away
 
 	uploads, downloads *transfer.Slots
 	receiving          atomic.Int64 // bytes that uploads have yet to write
@@ -59,7 +61,7 @@ func openFiles(s *Server) (*files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the directory of files: %w", err)
 	}
-	if err := MayUseFiles(s.cfg.Dir); err != nil {
+	if err := MayUseFiles(s.cfg.Dir); err != nil && store.Mounted() == nil { // else scan asks when the disk is back
 		return nil, err
 	}
 	limits := s.guests.limits
@@ -86,22 +88,20 @@ const (
 	filesTopic   = "files"
 )
 
-// run tells the replica which copies are on the disk. Then it does the removals that a backup has held back, until ctx ends.
+// run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals that a backup has
+// held back.
 func (f *files) run(ctx context.Context) {
-	found, err := f.store.Recover(ctx)
-	for attempt := 1; err != nil && attempt < scanAttempts && rest(ctx, lookEvery); attempt++ {
-		found, err = f.store.Recover(ctx)
-	}
-	if ctx.Err() != nil {
+	if f.scan(ctx); ctx.Err() != nil {
 		return
 	}
-	if err != nil {
-		f.server.warn(filesTopic, fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
-	}
-	f.tellFound(found)
 	close(f.scanned)
 	for rest(ctx, lookEvery) {
-		for ctx.Err() == nil && f.store.RemoveHeldBack() {
+		if f.disk.away.Load() {
+			f.scan(ctx)
+		} else if !f.noticeAway() {
+			f.lookAtFileDisk(ctx)
+			for ctx.Err() == nil && f.store.RemoveHeldBack() {
+			}
 		}
 	}
 }
@@ -116,11 +116,14 @@ func (f *files) tellFound(found []blob.Copy) {
 
 // start begins a job, which is answered once. The loop calls it.
 func (f *files) start(job replica.FileJob) {
+	f.disk.jobs.Add(1)
 	f.working.Go(func() {
+		defer f.disk.jobs.Add(-1)
 		done := replica.FileDone{ID: job.ID}
 		var err error
 		if done.Listed, err = f.do(f.ctx, &job); err != nil {
 			done.Failure, done.Why = failureOf(err), plainly(err)
+			f.doubt(err)
 			f.logFailure(&job, done.Failure, err)
 		} else if job.Kind == replica.KeepFile || job.Kind == replica.PullFile {
 			f.firstCopy.Do(f.claim)
@@ -128,6 +131,7 @@ func (f *files) start(job replica.FileJob) {
 		if job.Bucket != "" && done.Failure == replica.FileFailed {
 			f.server.bucket.jobFailed()
 		}
+		f.noticeAway()
 		f.server.post(happening{input: done})
 	})
 }
@@ -190,6 +194,8 @@ func plainly(err error) string {
 	switch {
 	case errors.Is(err, blob.ErrDamaged):
 		return blob.ErrDamaged.Error()
+	case errors.Is(err, blob.ErrAway):
+		return blob.ErrAway.Error()
 	case blob.NoSpace(err):
 		return "this server's disk has no room for the file"
 	case (errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))) && errors.As(err, &errno):
@@ -294,14 +300,15 @@ func listBucket(ctx context.Context, bucket Bucket) (found []replica.FoundFile, 
 
 // suspect tells the replica of a copy that a reader has found wrong, or gone.
 func (f *files) suspect(key chat.FileKey) {
+	f.noticeAway()
 	f.server.post(happening{input: replica.FileDamaged{Key: key}})
 }
 
 // hasRoom says whether the disk takes so many bytes, and stays well above what the chat needs. The replica has said so before, but
 // others write to the disk too, and the files may be on another one than the store.
 func (f *files) hasRoom(bytes int64) bool {
-	free, _, err := sqlite.DiskSpace(datadir.FilesPath(f.server.cfg.Dir))
-	return err != nil || bytes <= free-f.soft*3/2
+	free, total, err := sqlite.DiskSpace(f.folder())
+	return err != nil || bytes <= free-f.reserve(total)*3/2
 }
 
 // roomyReader fails as a full disk does, as soon as the rest of a file would not fit.

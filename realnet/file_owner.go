@@ -98,6 +98,9 @@ func sameFile(a, b string) bool {
 
 // claim keeps copies of the server's directory from using its folder of files. A full disk must not stop the server.
 func (f *files) claim() {
+	if f.store.Mounted() != nil {
+		return
+	}
 	if err := claimFiles(f.server.cfg.Dir); err != nil {
 		f.server.log.Warn("cannot record that the folder of files belongs to this directory", "err", err)
 	}

@@ -31,6 +31,17 @@ func FilesIn(dir string) FileFolder {
 	return FileFolder{store, err}
 }
 
+// Mounted fails if the copies are on a disk that is not mounted. The error says what to do.
+func (d FileFolder) Mounted() error {
+	if d.err != nil {
+		return nil // Get and Put report it
+	}
+	if err := d.store.Mounted(); err != nil {
+		return fmt.Errorf("%w. %s", err, mountRemedy(d.store))
+	}
+	return nil
+}
+
 // Get opens the copy of a file, which it does not check. It fails with fs.ErrNotExist if there is none.
 func (d FileFolder) Get(_ context.Context, f chat.File) (io.ReadCloser, error) {
 	if d.err != nil {

@@ -222,6 +222,9 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 		if open, is := q.(replica.OpenFile); is && f.isArriving(open.ID) {
 			until = s.now() + within
 		}
+		if f.disk.away.Load() && r.Code == string(replica.Unavailable) { // waiting here would not help
+			return r, f.refuseDisk(blob.ErrAway)
+		}
 		refusal := &transfer.Refusal{Code: r.Code, Label: r.Result.Label, Why: r.Why, Again: true}
 		switch replica.Code(r.Code) {
 		case replica.Busy:
@@ -262,6 +265,7 @@ func (f *files) interrupted() error {
 // refuseDisk is the answer when this server's disk fails a transfer.
 func (f *files) refuseDisk(err error) error {
 	s := f.server
+	f.doubt(err)
 	if s.refusals.IsNews("transfer: "+plainly(err), s.now()) {
 		s.log.Warn("cannot write or read a file", "err", err)
 	}

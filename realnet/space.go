@@ -129,6 +129,9 @@ func (s *Server) watchSpace(ctx context.Context) {
 	for {
 		s.space.load()
 		s.lookAtDisk(true)
+		if free, total, err := sqlite.DiskSpace(s.cfg.Dir); err == nil {
+			s.warn("disk space", lowSpace(s.cfg.Dir, free, total, "writes"))
+		}
 		select {
 		case <-again.C:
 		case <-ctx.Done():

@@ -47,6 +47,7 @@ func (l *loop) status() *wire.StatusReply {
 	}
 	st.Files.BucketError = l.bucket.problem(st.Files.Bucket, st.Files.BucketError)
 	reply.Files = wire.EncodeFileStatus(&st.Files)
+	l.files.describeDisk(reply, l.machine.Settings().ClusterFileQuota)
 	st.Erasure.Files += l.files.store.HeldBack()
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()

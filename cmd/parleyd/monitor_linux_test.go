@@ -113,6 +113,7 @@ func TestAlerts(t *testing.T) {
 	fourth := httptest.NewServer(monitor.Handler(func(context.Context) (*wire.StatusReply, error) {
 		return &wire.StatusReply{
 			Leader: 1, Role: wire.Role_ROLE_LEADER, Free: 1 << 40, Files: files.Load(), Certificates: []*wire.CertificateStatus{certificate.Load()},
+			Domain:  &wire.DomainStatus{OldNames: []*wire.OldName{{Name: "old.test", Urgent: certificate.Load().GetError() != ""}}},
 			WebPush: &wire.WebPushStatus{Services: []*wire.PushServiceStatus{{Name: "push.test", FailingForMs: pushFailsMs.Load()}}},
 			Erasure: &wire.ErasureStatus{WaitingMs: purgeWaitsMs.Load()},
 		}, nil
@@ -140,12 +141,14 @@ func TestAlerts(t *testing.T) {
 	await(`sum(parley_ready) == 4 and absent(ALERTS)`)
 
 	certify(13, "the CA refuses")
-	files.Store(&wire.FileStatus{Scanned: true, LackingForMs: 61_000, Lost: &wire.FileCount{Files: 1}, NoRoom: true, BucketError: "access is denied"})
+	files.Store(&wire.FileStatus{Scanned: true, LackingForMs: 61_000, Lost: &wire.FileCount{Files: 1}, NoRoom: true, BucketError: "access is denied",
+		DiskLow: true, DiskAway: true, Quota: 10, All: &wire.FileCount{Bytes: 9}})
 	pushFailsMs.Store(601_000)
 	purgeWaitsMs.Store(601_000)
 	fires("CertificateNotRenewed")
 	fires("CertificateEnds")
-	for _, alert := range []string{"FilesLacking", "FilesLost", "NoRoomForFiles", "BucketFails", "PushServiceFails", "ErasureOverdue"} {
+	for _, alert := range []string{"FilesLacking", "FilesLost", "NoRoomForFiles", "BucketFails", "PushServiceFails", "ErasureOverdue",
+		"FilesDiskFillsUp", "FilesDiskFails", "FileQuotaFillsUp", "OldNameInUse"} {
 		fires(alert)
 	}
 

@@ -72,6 +72,7 @@
 // Erasure: removals, reports, retention and the sweeps. It may use every part that keeps something of a message.
 //
 //	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go remove.go report.go retention.go room_delete.go
+//	retention_imports.go
 //
 // Programs: bots, webhooks and their posts. They may use accounts, rooms and messages.
 //

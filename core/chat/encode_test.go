@@ -79,6 +79,8 @@ func examples() []Command {
 		EraseUser{Name: "eve", UID: 12},
 		SetRetention{Room: 300, Seconds: KeepForever},
 		ExpireMessages{Items: []Expiry{{7, 300, -5}}},
+		AgeImports{DateMs: 300},
+		ExpireImported{Items: []Expiry{{7, 300, -5}}},
 		DeleteErased{Conversation: 7, From: 1, To: 2, Rows: []RowKey{{0, [2]uint64{1 << 20}}, {3, [2]uint64{7, 2}}}},
 		BlankErased{Walk: 300, Done: Cursor{7, 2}, Messages: []Blanked{{Message{Index: 9, Conversation: 7, Seq: 2, Author: 4, Notice: true}, true, "a"}}},
 		CreateHook{Room: Where{"#ops", 300}, Name: "alerts", Hash: InviteHash(token)},

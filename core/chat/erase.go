@@ -25,6 +25,7 @@ type erasure struct {
 	accounts      []erasedAccount // by uid
 	walk          walk
 	retention     int64 // of the cluster, in seconds; 0: none
+	calendar      calendar
 }
 
 // erasedPart is the beginning of a conversation. Invariant: swept ≤ through ≤ the last number.

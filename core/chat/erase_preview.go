@@ -15,6 +15,9 @@ type Preview struct {
 	Conversations uint64 // that lose messages
 	Files         FileCount
 	Seconds       int64 // the retention that the room or the cluster has now, as in SetRetention
+
+	ByDate   bool   // of a retention: imported messages age by their dates. If not, …
+	Imported uint64 // … so many stay that are too old by their dates
 }
 
 // PreviewRoom is for a DeleteRoom.
@@ -61,7 +64,8 @@ func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging,
 	if code != OK {
 		return Preview{}, nil, code
 	}
-	return Preview{Room: c.Room, Name: s.RoomName(c.Room), Seconds: *s.ownRetention(r)}, s.aging(now, func(in *room) int64 {
+	p := Preview{Room: c.Room, Name: s.RoomName(c.Room), Seconds: *s.ownRetention(r), ByDate: s.ImportsDateMs(now) != 0}
+	return p, s.aging(now, func(in *room) int64 {
 		switch {
 		case in != nil && in.importing:
 		case c.Cluster && (in == nil || in.retention == 0):

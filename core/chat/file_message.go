@@ -160,7 +160,7 @@ func (c SetPhoto) apply(s *State, x execution) {
 	}
 }
 
-// MaxPixels is the size of the largest picture that is shown. A larger one could exhaust a server or a browser, so it is a download.
+// MaxPixels is the size of the largest picture that SetPhoto takes. Parley's own clients shrink a photo before they upload it.
 const MaxPixels = 50_000_000
 
 func (f *File) isPicture() bool {

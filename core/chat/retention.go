@@ -131,6 +131,7 @@ type Aging struct {
 	Conversation ConversationID
 	Last         uint64 // its last number
 	Cutoff       int64  // what was said up to this cluster time is too old
+	ByDate       bool   // the messages up to Last are imported, and Cutoff is a date in Unix milliseconds
 }
 
 // Aging lists the conversations that have a retention and messages, at a cluster time.
@@ -140,7 +141,7 @@ func (s *State) Aging(now int64) []Aging { return s.aging(now, s.retentionIn) }
 func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
 	add := func(c *conversation, seconds int64) {
 		if seconds > 0 && c.kept() > 0 {
-			list = append(list, Aging{c.id, c.last, now - seconds*second})
+			list = append(list, Aging{Conversation: c.id, Last: c.last, Cutoff: now - seconds*second})
 		}
 	}
 	for _, c := range s.conversations {

@@ -26,6 +26,7 @@ var tables = []*table{
 	erasedState, erasedAccountState, erasureState, retentionState, removalState, referenceState, reportState, actionState,
 	programState, postState, importedAccountState, importedState, openThreadState,
 	choiceState, roomOptionState, quietDaysState, teamNameState,
+	calendarState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -101,6 +101,8 @@ func (w *world) eraseCommand(kind, x, y byte) Command {
 		operator(DeleteRoom{id, w.s.RoomName(id)}), operator(EraseUser{a.name, a.uid}),
 		operator(SetRetention{x%2 == 1, id * ConversationID(1-x%2), int64(int8(y))}),
 		ExpireMessages{[]Expiry{{id, seq, int64(int8(x)) << 56}}},
+		operator(AgeImports{int64(int8(x)) << (y % 57)}),
+		ExpireImported{[]Expiry{{id, seq, int64(int8(x)) << 56}}},
 		DeleteErased{id, uint64(x%3) + 1, seq, []RowKey{{x % 16, [2]uint64{seq << placeBits, seq}}}},
 		BlankErased{w.s.erasure.walk.began, Cursor{id * ConversationID(y%2), uint64(y % 2)}, []Blanked{blanked}},
 		DeleteAccount{Erase: true},

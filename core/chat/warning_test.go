@@ -95,3 +95,17 @@ func TestWarningWatch(t *testing.T) {
 		equal(t, script, got, want)
 	}
 }
+
+// A long time without a majority is told once when it is over, also by a follower. A server that was only cut off tells nothing.
+func TestOutageIsToldAfterwards(t *testing.T) {
+	for _, c := range []struct {
+		outage, leaderFor time.Duration
+		want              int
+	}{{time.Hour, time.Second, 1}, {time.Minute, time.Second, 0}, {time.Hour, time.Hour, 0}} {
+		watch, told := WarningWatch{After: 10 * time.Minute}, 0
+		for now := time.Duration(0); now < 2*time.Hour; now += watch.Interval() {
+			told += len(watch.Look(WarningLook{Now: now, NoMajority: now < c.outage, LeaderFor: c.leaderFor}))
+		}
+		equal(t, fmt.Sprint(c), told, c.want)
+	}
+}

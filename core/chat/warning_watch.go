@@ -7,7 +7,8 @@ import (
 )
 
 // WarningWatch decides when administrators hear of a warning, and of its end. Every server has one, and shows it the cluster's status
-// once per Interval. So a new leader knows how long a warning has lasted. Only the leader gives the commands that result.
+// once per Interval. So a new leader knows how long a warning has lasted. Only the leader gives the commands that result, except
+// after an outage.
 //
 // A warning is told once it has lasted for After. It has ended once it was absent for a tenth of that. Shorter gaps do not count, so
 // a server that fails again and again is one warning.
@@ -17,6 +18,7 @@ type WarningWatch struct {
 	watching  bool
 	looked    time.Duration
 	sightings []sighting
+	outage    time.Duration // for how long the last looks have found no majority
 }
 
 // longestBlindness is the longest time between two looks over which a warning counts as lasting.
@@ -36,6 +38,9 @@ type WarningLook struct {
 	Silent []string
 	Told   []string // State.Warnings
 	Leads  bool     // this server leads, and a majority follows it
+
+	NoMajority bool          // no leader has one. Otherwise …
+	LeaderFor  time.Duration // … the leader has led for so long
 }
 
 // Interval is how often to call Look.
@@ -44,11 +49,12 @@ func (w *WarningWatch) Interval() time.Duration { return min(w.After/40, longest
 // Look returns the commands that are due. One that has no effect comes again: a warning after another After, an end at the next look.
 func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 	if !w.watching || l.Now-w.looked > longestBlindness { // nothing is known of the time before
-		w.sightings = nil
+		w.sightings, w.looked = nil, l.Now
 		for _, topic := range l.Told {
 			w.sight(topic, l.Now)
 		}
 	}
+	due = w.followOutage(l)
 	w.watching, w.looked = true, l.Now
 	for _, topic := range l.Told {
 		if server, _, _ := strings.Cut(topic, " "); slices.Contains(l.Silent, server) {
@@ -67,6 +73,24 @@ func (w *WarningWatch) Look(l WarningLook) (due []Warn) {
 		}
 	}
 	return due
+}
+
+// shortestOutage is more than an election takes.
+const shortestOutage = 10 * time.Second
+
+// followOutage tells of a time without a majority when it is over, because no warning could be stored meanwhile. Any server does that:
+// the new leader may have been down. If the leader has led for much of that time, only this server was cut off.
+func (w *WarningWatch) followOutage(l WarningLook) []Warn {
+	lasted := w.outage
+	if l.NoMajority {
+		w.outage += l.Now - w.looked
+		return nil
+	}
+	if w.outage = 0; lasted < max(w.After, shortestOutage) || l.LeaderFor > lasted/2 {
+		return nil
+	}
+	return []Warn{{Topic: "cluster outage", Text: "the cluster had no majority for " + lasted.Round(time.Second).String() +
+		", so nobody could send, and the posts of webhooks were refused. The logs of the servers say why"}}
 }
 
 func (w *WarningWatch) find(topic string) *sighting {

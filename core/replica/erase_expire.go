@@ -38,15 +38,14 @@ func (e *expirer) expire(m *Machine, out *Output) {
 		}
 		e.beginSurvey(m, out)
 	}
-	if len(e.survey.found) < maxProbes {
+	if len(e.survey.found)+len(e.survey.dated) < maxProbes {
 		if ranges := e.survey.next(m.chat); len(ranges) > 0 {
 			e.read = m.startRead(ranges, out)
 			return
 		}
 	}
-	if items := m.chat.FirstExpiries(e.survey.found); len(items) > 0 {
-		e.survey.found = e.survey.found[len(items):]
-		if e.entry = proposeStep(m, chat.ExpireMessages{Items: items}, out); e.entry == 0 {
+	if step := e.survey.takeStep(m.chat); step != nil {
+		if e.entry = proposeStep(m, step, out); e.entry == 0 {
 			*e = expirer{lookAt: m.now + refusedPause}
 		}
 	}
@@ -57,7 +56,8 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 	if e.lookAt = never; shortest == 0 {
 		return
 	}
-	e.survey = survey{left: m.chat.Aging(m.clusterNow(m.now))}
+	now := m.clusterNow(m.now)
+	e.survey = survey{left: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), erases: true}
 	e.lookAt = m.now + min(max(shortest/surveysPerRetention, surveyEveryAtLeast), surveyEveryAtMost)
 	if m.now-m.clockedAt >= surveyEveryAtMost { // the next leader goes on from the last entry's time, so an idle cluster would lose all since
 		m.proposeOwn(m.now, chat.ExpireMessages{}, out)
@@ -86,6 +86,11 @@ type survey struct {
 	left   []chat.Aging // not begun
 	probes []probe
 	found  []chat.Expiry
+	dated  []chat.Expiry // found by their dates
+
+	// Dates can fall. So a survey that erases reads imported messages one by one, and stops at the first young one. A preview must be
+	// quick: its binary search then counts too many, and never too few.
+	erases bool
 }
 
 // maxProbes is how many conversations are searched at once.
@@ -100,12 +105,25 @@ type probe struct {
 	index uint64      // … and its position; 0: its place is read first
 }
 
-func (v *survey) over() bool { return len(v.left)+len(v.probes)+len(v.found) == 0 }
+func (v *survey) over() bool { return len(v.left)+len(v.probes)+len(v.found)+len(v.dated) == 0 }
+
+// takeStep takes as much of what was found as one entry should erase. It returns nil if nothing was found.
+func (v *survey) takeStep(s *chat.State) chat.Command {
+	if items := s.FirstExpiries(v.found); len(items) > 0 {
+		v.found = v.found[len(items):]
+		return chat.ExpireMessages{Items: items}
+	}
+	if items := s.FirstExpiries(v.dated); len(items) > 0 {
+		v.dated = v.dated[len(items):]
+		return chat.ExpireImported{Items: items}
+	}
+	return nil
+}
 
 // next gives a range for each probe that goes on. None: all conversations are searched.
 func (v *survey) next(s *chat.State) (ranges []row.Range) {
 	probes := v.probes
-	v.probes, v.found = nil, slices.Clip(v.found)
+	v.probes, v.found, v.dated = nil, slices.Clip(v.found), slices.Clip(v.dated)
 	for len(probes) > 0 || len(v.left) > 0 && len(v.probes) < maxProbes {
 		var p probe
 		if len(probes) > 0 {
@@ -121,6 +139,8 @@ func (v *survey) next(s *chat.State) (ranges []row.Range) {
 				p.index = places[0]
 			}
 			v.probes, ranges = append(v.probes, p), append(ranges, p.asks())
+		} else if p.old.Through != 0 && p.ByDate {
+			v.dated = append(v.dated, p.old)
 		} else if p.old.Through != 0 {
 			v.found = append(v.found, p.old)
 		}
@@ -148,14 +168,14 @@ func (v survey) after(m *Machine, answer view) survey {
 		if len(rows) == 0 {
 			rows = own.current()
 		}
-		if err := p.take(rows); err != nil {
+		if err := p.take(rows, v.erases); err != nil {
 			m.stop("read message %d of conversation %d: %v; verify the store", p.seq, p.Conversation, err)
 		}
 	}
 	return v
 }
 
-func (p *probe) take(rows []row.Row) error {
+func (p *probe) take(rows []row.Row, erases bool) error {
 	if p.index == 0 {
 		places, err := chat.PlacesOf(rows, p.Conversation, p.seq, p.seq)
 		if err == nil {
@@ -167,11 +187,17 @@ func (p *probe) take(rows []row.Row) error {
 	if err != nil {
 		return err
 	}
-	if msg.Time <= p.Cutoff {
-		p.old = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: msg.Time}
+	said := msg.Time
+	if p.ByDate {
+		said = msg.Date
+	}
+	if said <= p.Cutoff {
+		p.old = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: max(said, p.old.Time)}
 	} else if p.young = p.seq; p.old.Through == 0 {
 		return nil
 	}
-	p.seq, p.index = (p.old.Through+p.young+1)/2, 0
+	if p.seq, p.index = (p.old.Through+p.young+1)/2, 0; p.ByDate && erases {
+		p.seq = p.old.Through + 1
+	}
 	return nil
 }

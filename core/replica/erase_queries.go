@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"parley/core/chat"
@@ -42,6 +43,7 @@ type PreviewErasure struct {
 	Name    string // a room as chat.ParseWhere reads it, or an account. With PreviewRetention, empty means the cluster
 	Seconds int64  // PreviewRetention: as in chat.SetRetention
 	Deleted bool   // PreviewAccount: see chat.State.PreviewAccount
+	DateMs  int64  // PreviewRetention: the present Unix time, for chat.Preview.Imported; 0: those are not counted
 }
 
 // PreviewKind names the command of a PreviewErasure.
@@ -88,7 +90,9 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	)
 	switch q.Kind {
 	case PreviewRetention:
-		p, aging, code = m.chat.PreviewRetention(chat.ParseWhere(q.Name), q.Seconds, m.clusterNow(m.now))
+		now := m.clusterNow(m.now)
+		p, aging, code = m.chat.PreviewRetention(chat.ParseWhere(q.Name), q.Seconds, now)
+		aging = m.chat.WithImports(aging, now, cmp.Or(m.chat.ImportsDateMs(now), q.DateMs))
 	case PreviewRoom:
 		p, code = m.chat.PreviewRoom(chat.ParseWhere(q.Name))
 	case PreviewAccount:
@@ -117,7 +121,7 @@ func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 		return
 	}
 	p := *f.reply.Preview
-	m.chat.CountExpiries(&p, v.found)
+	m.chat.CountWithImports(&p, v.found, v.dated)
 	m.done(&f)
 	m.answerNow(asking{call: f.call, out: out}, Reply{Preview: &p})
 }

@@ -22,6 +22,10 @@ type files struct {
 	bytes   int64       // of the copies
 	written int64       // bytes of new copies since the shell last told the free space
 
+	away    bool  // see FilesDisk.Away. It then only leads: it reports nothing, and begins no job
+	ownDisk bool  // the shell has told …
+	ownRoom int64 // … this FilesDisk.Room
+
 	// Sorted ids of files that have a row. Only indexFile changes them.
 	lacking   idSet // stored, not in the bucket, and no good copy is here
 	unsettled idSet // not stored, and a good copy is here
@@ -138,13 +142,24 @@ func (fs *files) started(boot uint64) { fs.reports.boot = boot }
 func (fs *files) installed() { fs.indexed = false }
 
 // spaceMeasured notes that the free space which the shell has just told accounts for all copies.
-func (fs *files) spaceMeasured() { fs.written = 0 }
+func (fs *files) spaceMeasured() {
+	if !fs.ownDisk {
+		fs.written = 0
+	}
+}
 
 // hear takes what the shell says of files. It needs no rows, so it also serves while the log is mended.
 func (fs *files) hear(m *Machine, in Input) {
 	switch in := in.(type) {
+	case FilesDisk:
+		if !in.Away {
+			fs.ownDisk, fs.ownRoom, fs.written = true, in.Room, 0
+			return
+		}
+		fs.copies, fs.bytes = nil, 0
+		fs.scanned, fs.away, fs.indexed, fs.lookAt = true, true, false, 0
 	case FilesFound:
-		if fs.scanned {
+		if fs.scanned && !fs.away {
 			fs.foundMore(m, in.List)
 			return
 		}
@@ -156,7 +171,7 @@ func (fs *files) hear(m *Machine, in Input) {
 		if n := len(fs.copies); n > 0 { // so that short lives do not all check the same files
 			fs.scrubbed = fs.copies[m.cfg.Raft.Seed%uint64(n)].key
 		}
-		fs.scanned, fs.indexed, fs.lookAt = true, false, 0
+		fs.scanned, fs.away, fs.indexed, fs.lookAt = true, false, false, 0
 	case FileDamaged:
 		fs.suspect(in.Key)
 		for i := range fs.jobs {
@@ -289,6 +304,10 @@ func (fs *files) lookAtFiles(m *Machine, now time.Duration, out *Output) {
 	fs.lookAt = now + tendEvery
 	fs.serveWaiters(m, out)
 	if m.unfit() || m.resigning {
+		return
+	}
+	if fs.away { // the uploads at other servers go on
+		fs.leadFiles(m, out)
 		return
 	}
 	for _, chore := range [...]func(*Machine, *Output){fs.checkCopies, fs.pullFiles, fs.moveToBucket, fs.removeFiles, fs.reportFiles, fs.leadFiles} {
@@ -440,7 +459,12 @@ func (fs *files) due(m *Machine, f *chat.FileRow) bool {
 
 // roomForFiles is how many more bytes of files this disk takes. Files stop well before the chat would.
 func (fs *files) roomForFiles(m *Machine) int64 {
-	if m.room.free == 0 && !m.room.short { // the shell has never told
+	switch {
+	case fs.away:
+		return 0
+	case fs.ownDisk:
+		return fs.ownRoom - fs.written
+	case m.room.free == 0 && !m.room.short: // the shell has never told
 		return 1 << 60
 	}
 	return m.room.free - 2*m.cfg.SoftSpace - fs.written
@@ -459,6 +483,10 @@ func (fs *files) hasRoomFor(m *Machine, size int64) bool {
 func (fs *files) status(m *Machine) FileStatus {
 	s := FileStatus{FileTotals: m.chat.FileTotals(), Scanned: fs.scanned, Bucket: m.chat.Bucket(), BucketError: fs.moving.failure}
 	s.Unconfirmed = bucketIsAncestors(m)
+	if fs.away {
+		s.Scanned = false
+		return s
+	}
 	s.Held, s.NoRoom = chat.FileCount{Files: int64(len(fs.copies)), Bytes: fs.bytes}, fs.roomForFiles(m) <= 0
 	if !fs.known(m) {
 		return s

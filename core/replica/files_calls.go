@@ -130,6 +130,7 @@ func rejectFileCall(m *Machine, c *Call, result chat.Result, out *Output) {
 const (
 	noRoomHere     = "this server's disk has no room for the file"
 	noRoomAnywhere = "too few servers have room for the file"
+	diskIsAway     = "this server's disk for files is not mounted"
 )
 
 func (q MayUpload) answer(m *Machine, a asking) {
@@ -139,6 +140,8 @@ func (q MayUpload) answer(m *Machine, a asking) {
 	switch refusal := m.chat.RefuseUpload(a.uid, q.Key, q.Size); {
 	case refusal.Code != chat.OK:
 		rejectFileCall(m, a.call, refusal, a.out)
+	case m.files.away:
+		refuseFileCall(m, a.call, Unavailable, diskIsAway, a.out)
 	case !m.files.hasRoomFor(m, q.Size+q.Receiving):
 		refuseFileCall(m, a.call, NoSpace, noRoomHere, a.out)
 	case !usesBucket(m) && !m.raft.Members().Quorum(func(id raft.ID) bool { return m.files.hasRoom(m, id, q.Size) }):
@@ -215,6 +218,8 @@ func (fs *files) serveWaiters(m *Machine, out *Output) {
 		switch {
 		case m.unfit() || m.resigning:
 			refuseFileCall(m, w.call, Unavailable, "", out)
+		case fs.away:
+			refuseFileCall(m, w.call, Unavailable, diskIsAway, out)
 		case isUpload && fs.uploadEnds(m, &w, upload.Temp, out), !isUpload && fs.downloadEnds(m, &w, out):
 		case m.now >= w.until:
 			m.refuseFor(w.call, Busy, 0, out)

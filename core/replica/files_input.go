@@ -24,11 +24,21 @@ type (
 
 	// FileDamaged says that a reader has found a copy wrong, or gone.
 	FileDamaged struct{ Key chat.FileKey }
+
+	// FilesDisk describes the disk of the files, if that is not the one of the store.
+	FilesDisk struct {
+		Room int64 // how many more bytes of files it takes
+
+		// Away says that it is not mounted. The copies there are then neither held nor lost. The shell says so before it tells of a
+		// copy that is missing for this reason. Once the disk is back and no job is out, it lists the copies with a FilesFound.
+		Away bool
+	}
 )
 
 func (FilesFound) isInput()  {}
 func (FileDone) isInput()    {}
 func (FileDamaged) isInput() {}
+func (FilesDisk) isInput()   {}
 
 // FoundFile is a copy on the disk, or in the bucket.
 type FoundFile struct {

@@ -132,6 +132,8 @@ const (
 func (fs *files) holding(m *Machine, id raft.ID, f *chat.FileRow) holding {
 	held := false
 	switch r := fs.reportOf(m, id); {
+	case id == m.cfg.Raft.ID && fs.away:
+		return mayHoldIt
 	case id == m.cfg.Raft.ID:
 		held = fs.holds(f)
 	case r == nil:
@@ -331,7 +333,7 @@ func (fs *files) whoLacks(m *Machine, voters []raft.ID, f *chat.FileRow) string 
 		}
 		switch {
 		case fs.holding(m, id, f) == holdsIt:
-		case r == nil && id != m.cfg.Raft.ID:
+		case r == nil && (id != m.cfg.Raft.ID || fs.away):
 			list = append(list, fmt.Sprintf("%v has not said what it has", id))
 		case !fs.hasRoom(m, id, f.Size):
 			list = append(list, fmt.Sprintf("%v has no room", id))

@@ -212,7 +212,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.resign(now, out)
 	case Scrubbed:
 		m.scrubbed(now, in, out)
-	case FilesFound, FileDamaged:
+	case FilesFound, FileDamaged, FilesDisk:
 		m.files.hear(m, in)
 	case FileDone:
 		m.files.jobDone(m, &in, out)

@@ -41,6 +41,24 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} files are lost. Run parleyd files. Import them from a backup, or give them up with parleyd files lost."
+      - alert: ParleyFilesDiskFillsUp
+        expr: parley_files_disk_low == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk for files of {{ $labels.instance }} is filling up. Make room."
+      - alert: ParleyFilesDiskFails
+        expr: parley_files_disk_failing == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk for files of {{ $labels.instance }} is not mounted, or refuses writes. Run parleyd status."
+      - alert: ParleyFileQuotaFillsUp
+        expr: max by (job) (parley_files_quota_used_ratio) >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The files take nine tenths of file-quota-cluster. Raise it, or erase old files."
       - alert: ParleyNoRoomForFiles
         expr: parley_files_no_room == 1
         for: 5m
@@ -65,6 +83,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate of {{ $labels.name }} on {{ $labels.instance }} ends soon, has ended, or is missing. Run parleyd status."
+      - alert: ParleyOldNameInUse
+        expr: max by (job, name) (parley_certificate_old_name_in_use) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} is still used, and its certificate is not renewed. Run parleyd domain."
       - alert: ParleyPushServiceFails
         expr: max by (job, service) (parley_push_failing_seconds and on (instance) parley_is_leader == 1) > 600
         for: 5m

@@ -115,6 +115,8 @@ func administration(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminErase, Name: c.Name, UID: min(uint64(c.UID), maxNumber)}
 	case chat.SetRetention:
 		return setRetention(c)
+	case chat.AgeImports:
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.DateMs != 0, lin.AdminAgeByDate, lin.AdminAgeFromImport)}
 	}
 	return program(cmd)
 }

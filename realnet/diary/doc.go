@@ -53,7 +53,7 @@ var closed = slices.Concat(anys(chat.Commands()), anys(replica.Queries()), []any
 	replica.Calls{}, replica.Verified{}, replica.Hashed{}, replica.Attach{}, replica.Ack{}, replica.Detach{},
 	replica.Hangup{}, replica.Resign{}, replica.Disk{}, replica.Loaded{}, replica.Staged{}, replica.Scrubbed{},
 	replica.Knows{}, replica.Taken{}, replica.Matched{},
-	replica.FilesFound{}, replica.FileDone{}, replica.FileDamaged{},
+	replica.FilesFound{}, replica.FileDone{}, replica.FileDamaged{}, replica.FilesDisk{},
 	replica.SpareKey{}, replica.NotificationDone{}, replica.ClockRead{}, replica.Purged{},
 })
 

@@ -76,6 +76,10 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		put(prometheus.GaugeValue, "certificate_lifetime_seconds", "The time from the start to the end of a certificate's validity.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
 		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last order of a certificate has failed.", one(c.GetError() != ""), name)
 	}
+	for _, old := range r.GetDomain().GetOldNames() {
+		put(prometheus.GaugeValue, "certificate_old_name_in_use", "1 if the name of an earlier domain is still used, and its certificate ends within 14 days.",
+			one(old.GetUrgent()), prometheus.Labels{"name": old.GetName()})
+	}
 	for _, m := range r.GetMembers() {
 		if m.GetId() != r.GetId() {
 			put(prometheus.GaugeValue, "peer_linked", "1 if that other server is connected to this one.", one(m.GetLinked()),
@@ -96,6 +100,14 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 	gauge("files_lost", "Files of which no copy is known.", float64(lost.GetFiles()))
 	gauge("files_given_up", "Lost files that an operator has given up.", float64(f.GetGivenUp().GetFiles()))
 	gauge("files_no_room", "1 if this server's disk takes no more files.", one(f.GetNoRoom()))
+	gauge("files_disk_low", "1 if this server's files have a disk of their own, with less than 1 GiB and less than a fifth free.", one(f.GetDiskLow()))
+	gauge("files_disk_failing", "1 if the disk of this server's files is not mounted, or refuses writes.", one(f.GetDiskAway() || f.GetDiskFailing()))
+	if f.GetDiskFree() > 0 || f.GetDiskLow() {
+		gauge("files_disk_free_bytes", "Free space on the disk of this server's files, if they have their own.", float64(f.GetDiskFree()))
+	}
+	if f.GetQuota() > 0 {
+		gauge("files_quota_used_ratio", "The part of file-quota-cluster that is used, if that is set.", float64(all.GetBytes())/float64(f.GetQuota()))
+	}
 	gauge("files_change_waits", "1 if this server leads, and a change of members waits for files.", one(f.GetChangeWaits() != ""))
 	gauge("bucket_failing", "1 if this server's last request to the bucket for files has failed.", one(f.GetBucketError() != ""))
 	if f.GetScanned() {

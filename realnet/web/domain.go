@@ -153,6 +153,20 @@ func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Doma
 	}
 }
 
+// noteName lets the status tell who still uses the name of an earlier domain.
+func (h *handler) noteName(r *http.Request) {
+	if r.TLS == nil {
+		return
+	}
+	by := certs.Other
+	if r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, hooksPath) {
+		by = certs.Webhook
+	} else if r.URL.Path == "/api/socket" {
+		by = certs.Page
+	}
+	h.gateway.Certificates().NoteUse(r.TLS.ServerName, by)
+}
+
 // listenForDomain tries until it has the port, or ctx ends.
 func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain string) net.Listener {
 	defer g.Warn("domain", "")

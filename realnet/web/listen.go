@@ -51,7 +51,8 @@ func listenAtDefault(g *realnet.Gateway) (net.Listener, error) {
 
 // listen tries until it has the port, or ctx ends. The server works without its page meanwhile.
 func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) {
-	for first := true; ; first = false {
+	defer g.Warn("page", "")
+	for {
 		var err error
 		if s.cfg.Listen == "" {
 			l, err = listenAtDefault(g)
@@ -61,9 +62,7 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 		if err == nil {
 			return l
 		}
-		if first {
-			g.Logger().Warn("the page is not served until its address is free; --web chooses another", "err", err)
-		}
+		g.Warn("page", fmt.Sprintf("the page is not served until its address is free; --web chooses another (%v)", err))
 		if !pause(ctx, time.Second) {
 			return nil
 		}

@@ -251,6 +251,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer h.serving.RUnlock()
+	h.noteName(r)
 	h.setSecurityHeaders(w.Header(), r)
 	switch err := h.checkTransport(r); {
 	case r.URL.Path == readyPath: // it tells nothing secret, and health checks send no X-Forwarded-Proto

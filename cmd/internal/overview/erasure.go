@@ -82,8 +82,20 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	now := "Nothing is that old yet."
 	if p.Messages > 0 {
 		now = "This erases " + Erased(p) + " now."
+	} else if p.Imported > 0 {
+		now = "This erases nothing now."
 	}
-	return fmt.Sprintf("Messages and files %s will be erased after %s.\n%s Erasing cannot be undone.", where, Retention(after), now)
+	return strings.TrimSpace(fmt.Sprintf("Messages and files %s will be erased after %s.\n%s Erasing cannot be undone.\n%s",
+		where, Retention(after), now, ImportedStay(p.Imported)))
+}
+
+// ImportedStay tells of imported messages that are older than their retention by their dates. It is empty if there are none.
+func ImportedStay(messages uint64) string {
+	if messages == 0 {
+		return ""
+	}
+	return Count(messages, "imported message") + " with an older date will stay, because age counts from the import.\n" +
+		"To count by their dates, an operator runs: parleyd retention --imported by-date"
 }
 
 // RoomWarning says what the deletion of a room erases, before a program asks.

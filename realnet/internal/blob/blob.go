@@ -4,6 +4,7 @@
 //	DIR/XX/ID-SHA256HEX.damaged        a bad copy, until a good one is there or the file is removed
 //	DIR/previews/XX/ID-SHA256HEX.KIND  a preview, which goes with its file
 //	DIR/tmp/…                          bytes that are arriving
+//	DIR/mounted, DIR-disk              see mount.go
 //
 // A copy gets its name only after its bytes are verified and synced. No reader is ever given a byte that differs from the file.
 package blob
@@ -74,6 +75,9 @@ func shardName(id uint64) string { return fmt.Sprintf("%02x", id%shards) }
 
 // makeDir makes a directory of the store and its parents, durably.
 func (s *Store) makeDir(dir string) error {
+	if err := s.Mounted(); err != nil {
+		return err
+	}
 	if _, ok := s.made.Load(dir); ok && exists(dir) {
 		return nil
 	}
@@ -81,6 +85,8 @@ func (s *Store) makeDir(dir string) error {
 		if err := s.makeDir(filepath.Dir(dir)); err != nil {
 			return err
 		}
+	} else if !exists(dir) { // an operator has removed the link
+		s.Unmark()
 	}
 	if err := os.Mkdir(dir, 0o700); err == nil {
 		datadir.InheritOwner(dir)
@@ -127,7 +133,7 @@ func (s *Store) list(ctx context.Context, durable bool) (all []Copy, failed erro
 	if _, err := os.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if _, err := os.Stat(s.dir); err != nil { // a link to a disk that is not mounted
+	if err := s.Mounted(); err != nil {
 		return nil, err
 	}
 	for shard := range uint64(shards) {

@@ -75,10 +75,17 @@ func retrySoon(tries int, _ *http.Request, answer *http.Response) time.Duration 
 // reservedNames belong to nobody (RFC 2606, RFC 6761, RFC 8375), so a public CA is not asked for them.
 var reservedNames = strings.Fields("example.com example.net example.org example test invalid localhost local internal home.arpa")
 
+func isReserved(name string) bool {
+	return slices.ContainsFunc(reservedNames, func(r string) bool { return strings.HasSuffix("."+name, "."+r) })
+}
+
+// noProxy is part of the advice on records. A proxy that ends TLS cannot pass the challenge on.
+const noProxy = `A record must not lead through a proxy: at Cloudflare, choose "DNS only"`
+
 // obtain orders a certificate. publish must return only when all servers can answer the challenge with that token.
 func obtain(ctx context.Context, d *chat.Domain, name string, publish func(token string) error) (chat.UpdateOrder, error) {
 	var none chat.UpdateOrder
-	if d.Directory == chat.LetsEncrypt && slices.ContainsFunc(reservedNames, func(r string) bool { return strings.HasSuffix("."+name, "."+r) }) {
+	if d.Directory == chat.LetsEncrypt && isReserved(name) {
 		return none, refusal("Let's Encrypt issues none for examples and private names. " +
 			"Choose a name of your own, or a private CA: parleyd domain set NAME --acme-directory URL")
 	}
@@ -172,7 +179,7 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 	}
 	if invalid, ok := errors.AsType[*acme.AuthorizationError](err); ok {
 		return failed(false, "the CA could not validate the name (%s). Check the DNS records of %[2]s, and that the CA reaches port 443 at each of "+
-			"their addresses; then parleyd domain renew tries at once", detailOf(errors.Join(invalid.Errors...)))
+			"their addresses, from all countries. "+noProxy+". Then parleyd domain renew tries at once", detailOf(errors.Join(invalid.Errors...)))
 	}
 	if invalid, ok := errors.AsType[*acme.OrderError](err); ok && invalid.Problem != nil {
 		err = invalid.Problem

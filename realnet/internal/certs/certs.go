@@ -3,7 +3,7 @@
 //
 // The next order for a name follows:
 //
-//   - after a success, when two thirds of the certificate's life have passed;
+//   - after a success, when two thirds of the certificate's life have passed, or earlier if the CA asks for that (renewal_info.go);
 //   - if the CA did not answer, after 5 s, and then after pauses that double up to 5 minutes;
 //   - after a refusal or a failed validation, after 15 s, then after 2, 10 and 50 minutes, then after 1, 2 and 4 hours, or at once
 //     when the name's records change or a server comes back;
@@ -19,6 +19,7 @@ package certs
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,8 @@ type Cluster struct {
 	domain    atomic.Pointer[version]
 	requested atomic.Pointer[chat.SetDomain] // see TakeRequest
 	report    atomic.Pointer[report]
+	flag      atomic.Value // see StartedWith
+	uses      sync.Map     // of use: when it last happened, in Unix milliseconds
 }
 
 // Situation is the cluster at one moment, as one server sees it.
@@ -91,10 +94,17 @@ func (c *Cluster) ShowCertificate(cert *wire.CertificateStatus) {
 	c.report.Store(&report{certificates: []*wire.CertificateStatus{cert}})
 }
 
+// StartedWith notes the value of the server's --domain. A next start with the same flags would undo a change of the domain.
+func (c *Cluster) StartedWith(flag string) { c.flag.Store(flag) }
+
 // Describe fills in a status. It tells no key.
 func (c *Cluster) Describe(status *wire.StatusReply) {
 	if d, _ := c.Domain(); d != nil {
 		status.Domain = &wire.DomainStatus{Name: d.Name, Directory: d.Directory}
+		c.describeOldNames(status, d, time.Now())
+		if flag, _ := c.flag.Load().(string); flag != d.Name && c.requested.Load() == nil {
+			status.Domain.Flag = flag
+		}
 	} else if asked := c.requested.Load(); asked != nil && asked.Name != "" {
 		status.Domain = &wire.DomainStatus{Name: asked.Name}
 	}

@@ -52,7 +52,7 @@ func advise(r *wire.DNSRecord) string {
 	case r.GetServer() == 0:
 		return record + " belongs to no server that serves the page: delete it, or let that server join and give it a record of its own"
 	}
-	return record + " does not lead to this server: correct it, or let port 443 through to this server"
+	return record + " does not lead to this server: correct it, or let port 443 through to this server. " + noProxy
 }
 
 // Record is the one that leads a name to a server which the others reach at address. Its value is words if that is no IP address.

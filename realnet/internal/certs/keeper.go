@@ -28,6 +28,7 @@ type Keeper struct {
 	dns     atomic.Pointer[findings]
 	probes  sync.Map // of server names that this server is sending to itself: whether each has arrived
 	pairs   sync.Map // of names: the *pair that was parsed last
+	advice  sync.Map // of names: the last advice
 
 	catchingUp chan struct{} // has one place, because anybody can pose as the CA
 }
@@ -50,6 +51,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	work.Go(func() { k.watchDNS(ctx) })
 	work.Go(func() { k.each(ctx, func(d *chat.Domain, now Situation) { k.orderNext(ctx, d, now) }) })
+	work.Go(func() { k.each(ctx, func(d *chat.Domain, _ Situation) { k.followAdvice(ctx, d, time.Now()) }) })
 	k.each(ctx, k.report)
 	work.Wait()
 	k.cluster.report.Store(nil)
@@ -186,6 +188,8 @@ func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[s
 	return map[string]string{
 		"cluster certificate of " + k.shared: sharedCertificate,
 		"cluster restore of " + k.shared:     unconfirmed,
+		"cluster recall of " + k.shared:      k.recalled(d.Certificate(k.shared), time.Now()),
+		"recall of " + k.own:                 k.recalled(d.Certificate(k.own), time.Now()),
 		"cluster records of " + k.shared:     strayRecords,
 		"certificate of " + k.own:            trouble(d.Certificate(k.own), nil, time.Now()),
 		"records of " + k.shared:             advice(k.shared, k.cluster.Self),

@@ -14,15 +14,13 @@ import (
 	"github.com/bep/imagemeta"
 	"github.com/gabriel-vasile/mimetype"
 	"golang.org/x/image/webp"
-
-	"parley/core/chat"
 )
 
 // Download is the type of every file that is not a picture, audio or video in a format that browsers know.
 const Download = "application/octet-stream"
 
-// MaxPixels is the size of the largest picture that is shown.
-const MaxPixels = chat.MaxPixels
+// MaxPixels is the size of the largest picture that is shown. A phone's "50 megapixels" are a little more, such as 8160×6144.
+const MaxPixels = 52_000_000
 
 // Info is what a file's bytes say about it.
 type Info struct {

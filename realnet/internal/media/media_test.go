@@ -281,7 +281,7 @@ func TestPreviewRefusals(t *testing.T) {
 	hugeFrame := testdata("animated.webp")
 	copy(hugeFrame[bytes.Index(hugeFrame, []byte("ANMF"))+14:], "\xff\x3f\x00\xff\x3f\x00")
 	for want, data := range map[string][]byte{
-		"40000×25000 pixels, and the limit is 50 million": claimedPNG(40_000, 25_000, 8),
+		"40000×25000 pixels, and the limit is 52 million": claimedPNG(40_000, 25_000, 8),
 		"takes 381 MiB, and the limit is 256 MiB":         claimedPNG(10_000, 5_000, 16),
 		"takes 352 MiB":             claimedJPEG(0xc2),
 		"takes 1716 MiB":            claimedPNG(50_000_000, 1, 8),

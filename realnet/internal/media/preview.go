@@ -25,6 +25,9 @@ const (
 	Square Shape = "square" // its middle at 192×192 pixels, for people's photos
 )
 
+// kind is the name under which a preview is kept. Its number rises when previews, or the reasons against one, must be made anew.
+func (s Shape) kind() string { return string(s) + "2" }
+
 const (
 	fittedSide, squareSide = 800, 192
 
@@ -61,10 +64,10 @@ type File interface {
 	Preview(kind string, draw func() ([]byte, error)) ([]byte, error)
 }
 
-// Preview gives a small upright PNG or JPEG of a picture, or of the first frame of an animation. It has none of the picture's metadata.
+// Preview gives a small upright PNG or JPEG of a picture, or of the first frame of an animation. Of the metadata it has only the colour profile.
 // It is made once, and kept with the file; so is a lasting reason why there is none. Preview waits for its turn until ctx ends.
 func Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
-	kept, err := f.Preview(string(shape), func() ([]byte, error) { return nil, fs.ErrNotExist })
+	kept, err := f.Preview(shape.kind(), func() ([]byte, error) { return nil, fs.ErrNotExist })
 	if err != nil {
 		kept, err = makeInTurn(ctx, f, size, shape)
 	}
@@ -85,7 +88,7 @@ func makeInTurn(ctx context.Context, f File, size int64, shape Shape) ([]byte, e
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	return f.Preview(string(shape), func() ([]byte, error) {
+	return f.Preview(shape.kind(), func() ([]byte, error) {
 		maps.DeleteFunc(slow, func(_ string, at time.Time) bool { return time.Since(at) > slowFor })
 		if _, is := slow[f.Key()]; is {
 			return nil, errSlow
@@ -133,7 +136,10 @@ func render(file *io.SectionReader, f format, info Info, shape Shape) (preview [
 	if err != nil {
 		return nil, err
 	}
-	return encode(shrink(picture, o, int(info.Width), int(info.Height), shape), info.Type)
+	if preview, err = encode(shrink(picture, o, int(info.Width), int(info.Height), shape), info.Type); err != nil {
+		return nil, err
+	}
+	return withProfile(preview, readProfile(file, info.Type)), nil
 }
 
 // shrink turns and scales a picture that has w×h pixels when it is upright.

@@ -69,10 +69,15 @@ func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now
 	}
 	_, code = m.retentionTarget(chat.SetRetention{Cluster: room == nil, Room: p.Room, Seconds: q.Seconds}, began)
 	keep := cmp.Or(q.Seconds, when(room != nil, m.retention.at(began)))
+	today := m.Today(began, now)
+	p.ByDate = today != 0
 	for _, v := range when(code == chat.OK && keep > 0, m.conversations) {
 		if (v == room || room == nil && v.retention.at(began) == 0) && !v.Importing(began) {
 			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool { return msg.Time <= now-keep*int64(time.Second) })
-			m.countErasure(&p, v, uint64(old), pos)
+			dated := v.OldByDate(cmp.Or(today, q.DateMs), time.Duration(keep)*time.Second, began)
+			through := max(uint64(old), when(p.ByDate, dated))
+			m.countErasure(&p, v, through, pos)
+			p.Imported += dated - min(dated, max(through, v.Erased(pos)))
 		}
 	}
 	return p, code
@@ -130,6 +135,7 @@ func between(least, p, most chat.Preview) bool {
 	within.Files.Files = min(max(p.Files.Files, least.Files.Files), most.Files.Files)
 	within.Files.Bytes = min(max(p.Files.Bytes, least.Files.Bytes), most.Files.Bytes)
 	least.Messages, least.Conversations, least.Files = within.Messages, within.Conversations, within.Files
+	least.Imported = min(max(p.Imported, most.Imported), least.Imported) // fewer stay as time passes
 	return p == least
 }
 

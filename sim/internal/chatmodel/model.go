@@ -42,7 +42,8 @@ type Model struct {
 	operatorSeq   uint64
 	warnings      map[string]string // the texts of open ones, by topic
 	retention     past[int64]       // the cluster's, in seconds
-	reports       []*report         // closed ones too
+	calendar      past[calendar]
+	reports       []*report // closed ones too
 	actions       []chat.Action
 	programs      []*Program // by uid
 	tokens        []chat.InviteHash
@@ -224,6 +225,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.setRetention(c)
 	case chat.ExpireMessages:
 		m.expireMessages(c)
+	case chat.AgeImports:
+		return m.ageImports(c)
+	case chat.ExpireImported:
+		m.expireImported(c)
 	case chat.DeleteErased:
 		m.deleteErased(c)
 	case chat.BlankErased:

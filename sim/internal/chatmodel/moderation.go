@@ -163,7 +163,7 @@ func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport, chat.RecordExport, chat.ImportAccount:
 		return m.want.action != "", m.want.action != ""
 	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite, chat.RevokeInvite, chat.CreateReset,
-		chat.UseReset, chat.Set, chat.SetBucket, chat.ConfirmRestore, chat.LoseFiles, chat.SetDomain, chat.RenewCertificates:
+		chat.UseReset, chat.Set, chat.SetBucket, chat.ConfirmRestore, chat.LoseFiles, chat.SetDomain, chat.RenewCertificates, chat.AgeImports:
 		return true, true
 	case chat.DeleteUser, chat.ManageRoom, chat.CleanRooms, chat.EndDevices, chat.ChangeRoom, chat.ConfigureRoom: // if a role has made a difference
 		return false, m.want.caller == nil || m.want.caller.admin.at(m.at.Index-1)

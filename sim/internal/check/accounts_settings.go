@@ -31,7 +31,7 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite:
 		words := describe.Call(c)
 		call.Kind, call.Name, call.To, call.Room = words.Kind, words.Name, words.To, words.Room
-	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.Offboard:
+	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard:
 		call = describe.Call(c)
 		call.Dev, call.Dseq = lin.Operator, seq
 	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport:

@@ -216,6 +216,9 @@ func (k *Checks) Unerased(upTo uint64) string {
 		if keep == 0 || next == v.Last() || v.Messages[next].Index > upTo {
 			continue
 		}
+		if next < v.OldByDate(m.Today(chatmodel.Now, k.timeAt(uint64(len(k.Log)))), keep+keep/10, chatmodel.Now) {
+			return fmt.Sprintf("an imported message does not expire by its date\nit is %d of conversation %d, with a retention of %v", next+1, v.ID, keep)
+		}
 		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention || age > keep+keep/10 {
 			return fmt.Sprintf("a message does not expire\nit is %d of conversation %d, with a retention of %v", next+1, v.ID, keep)
 		}

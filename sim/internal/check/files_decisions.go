@@ -30,6 +30,7 @@ const reportLife = 3*time.Second - clockStep
 // fileFacts are those of one life of a server.
 type fileFacts struct {
 	scanned     bool
+	away        bool           // the disk of its files is not mounted
 	changeWaits bool           // by its status. Only a mark rests on that
 	good        []chat.FileKey // copies that its shell has called good and durable. Reports share the list, so it is never written to
 	goodBefore  []chat.FileKey // the same, before the present step began to delete
@@ -69,7 +70,14 @@ func (f *fileFacts) setGood(key chat.FileKey, good bool) {
 func (k *Checks) followCopies(step view.Step) {
 	s, f := step.Server, &k.facts[step.Server.ID].files
 	switch in := step.In.(type) {
+	case replica.FilesDisk:
+		if in.Away {
+			f.scanned, f.away, f.good = true, true, nil
+		}
 	case replica.FilesFound:
+		if f.away {
+			f.scanned, f.away, f.good = false, false, nil
+		}
 		for _, found := range in.List {
 			if !f.scanned && !found.Damaged {
 				f.good = append(f.good, found.Key)
@@ -91,6 +99,9 @@ func (k *Checks) followCopies(step view.Step) {
 	}
 	f.goodBefore = f.good
 	for _, j := range s.Out.FileJobs {
+		if f.away {
+			k.fail(ofFiles, "n%d begins a job while the disk of its files is away\nit is to %s", s.ID, describe.FileJob(&j))
+		}
 		if onCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool { return out.Key == j.Key && onCopy(out) }) {
 			k.fail(ofFiles, "n%d has two jobs out for one copy\nthe second is to %s", s.ID, describe.FileJob(&j))
 		}
@@ -100,6 +111,9 @@ func (k *Checks) followCopies(step view.Step) {
 	}
 	for i := 0; f.scanned && i < len(s.Out.Sends); i++ {
 		if r := s.Out.Sends[i].Files; r != nil {
+			if f.away {
+				k.fail(ofFiles, "n%d reports which files it has while their disk is away", s.ID)
+			}
 			if k.files.reports == nil {
 				k.files.reports = map[reportID]*report{}
 			}
@@ -140,7 +154,7 @@ func (k *Checks) reporting(s *view.Server, holds func(heardReport) bool) Group {
 	f := &k.facts[s.ID].files
 	return k.those(func(o *view.Server) bool {
 		if o == s {
-			return holds(heardReport{&report{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable}, k.w.LocalTime(s)})
+			return !f.away && holds(heardReport{&report{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable}, k.w.LocalTime(s)})
 		}
 		return f.heard[o.ID].report != nil && holds(f.heard[o.ID])
 	})

@@ -16,6 +16,7 @@ const (
 	DeletedAccountErased  plan.Mark = "deleted account erased"
 	ReactionErased        plan.Mark = "reaction erased with its account"
 	MessagesExpired       plan.Mark = "messages expired"
+	ExpiredByDate         plan.Mark = "imported messages expired by their dates"
 	ExpiryOvertaken       plan.Mark = "expiry overtaken by a change of the retention"
 	ReplyOutlivesRoot     plan.Mark = "reply outlives its expired root"
 	AlertErased           plan.Mark = "waiting notification erased"
@@ -33,5 +34,5 @@ const (
 var erasureMarks = []plan.Mark{
 	MessageRemoved, RemovedForReport, MessageReported, ReportDismissed, ReportErased, ReportListed, TakenBackLate, RoomDeleted, AccountErased,
 	DeletedAccountErased, ReactionErased, MessagesExpired, ExpiryOvertaken, ReplyOutlivesRoot, AlertErased, FileErased, RowsSwept, TextBlanked,
-	OlderEditBlanked, ActivitySwept, ErasedEventShown, ErasuresListed, PreviewCountsMessages, ActionListed,
+	OlderEditBlanked, ActivitySwept, ErasedEventShown, ErasuresListed, PreviewCountsMessages, ActionListed, ExpiredByDate,
 }

@@ -26,7 +26,7 @@ func Command(c chat.Command) string {
 	case chat.DeleteAccount:
 		return either(c.Erase, "erase", "delete") + " the account"
 	case chat.RemoveMessage, chat.ReportMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.ExpireMessages,
-		chat.DeleteErased, chat.BlankErased:
+		chat.AgeImports, chat.ExpireImported, chat.DeleteErased, chat.BlankErased:
 		return erasureCommand(c)
 	case chat.Send:
 		if ids := c.Files.List(); ids != nil {
@@ -195,6 +195,10 @@ func erasureCommand(cmd chat.Command) string {
 		return fmt.Sprintf("erase %q (account %d)", c.Name, c.UID)
 	case chat.SetRetention:
 		return fmt.Sprintf("set the retention of %s to %d s", either(c.Cluster, "the cluster", fmt.Sprint("conversation ", c.Room)), c.Seconds)
+	case chat.AgeImports:
+		return "let imported messages age " + either(c.DateMs == 0, "from their import", fmt.Sprint("by their dates, at the date ", c.DateMs))
+	case chat.ExpireImported:
+		return fmt.Sprintf("expire imported messages: %+v", c.Items)
 	case chat.ExpireMessages:
 		return fmt.Sprintf("expire messages: %+v", c.Items)
 	case chat.DeleteErased:

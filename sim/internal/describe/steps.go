@@ -58,6 +58,8 @@ func Input(in replica.Input) string {
 		return fmt.Sprintf("its store looked at itself: %v", in.Verdict)
 	case replica.Verified, replica.Hashed:
 		return "a password is done"
+	case replica.FilesDisk:
+		return "the disk of its files " + either(in.Away, "is not mounted", fmt.Sprintf("takes %d bytes", in.Room))
 	case replica.FilesFound:
 		return "its folder has " + Count(len(in.List), "file")
 	case replica.FileDone:

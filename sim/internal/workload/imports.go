@@ -203,6 +203,10 @@ func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
 		askServer(c.World, r, pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
 		return
 	}
+	if c.World.Plan.HasErasure() && c.World.Checks.Level() >= chat.Upkeep && v.Last() > 0 && r.UpTo(3) == 0 {
+		ageImports(c, r, v)
+		return
+	}
 	c.Send(pick[chat.Command](r, chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[1], chatmodel.CustomEmoji), Remove: r.UpTo(3) == 0},
 		chat.Send{To: address(c, r, v), Body: text(c, r, op, 0), ReplyTo: seq, Placement: pick(r, chat.InThread, chat.InConversation)},
 		chat.Edit{In: in, Seq: seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)}, chat.Unsend{In: in, Seq: seq}, chat.Follow{In: in, Seq: seq},

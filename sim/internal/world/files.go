@@ -82,6 +82,9 @@ func (f *worldFiles) at(place string) *disk.Folder { return &f.bucket(place).Fol
 type transfers struct {
 	temps   map[uint64]string                     // the bytes of uploads, synced; looked up only, as the next
 	waiting map[replica.Conn]func(*replica.Reply) // each call has a connection of its own
+
+	jobs int  // that are out
+	away bool // the replica was told that the disk of its files is not mounted
 }
 
 func (w *World) fileRoll() *plan.Roll {
@@ -111,7 +114,7 @@ func (s *Server) scanFiles() {
 	if !s.w.files.on {
 		return
 	}
-	s.transfers.temps = map[uint64]string{}
+	s.transfers.temps, s.transfers.jobs, s.transfers.away = map[uint64]string{}, 0, false
 	r := s.w.fileRoll()
 	if s.Joined != nil && s.Life == 1 && !s.w.operators.timed { // it has much to fetch
 		s.fetchesFrom = s.w.now + r.Between(0, 3*time.Second)
@@ -120,6 +123,15 @@ func (s *Server) scanFiles() {
 }
 
 func (s *Server) listFiles() {
+	if t := &s.transfers; s.w.now < s.mountedFrom && !s.w.healed || t.away && t.jobs > 0 {
+		s.later(50*time.Millisecond, "scan", s.listFiles)
+		if !t.away {
+			t.away = true
+			s.take(replica.FilesDisk{Away: true})
+		}
+		return
+	}
+	s.transfers.away = false
 	var found replica.FilesFound
 	s.Files.Durable = s.Files.Seen
 	for _, c := range s.Files.Seen {
@@ -134,6 +146,7 @@ func (s *Server) fileJobs(out *replica.Output) {
 		return
 	}
 	for _, j := range out.FileJobs {
+		s.transfers.jobs++
 		job := &fileJob{s: s, FileJob: j, r: s.w.fileRoll()}
 		if j.Kind != replica.CheckFile && s.w.tape.Tape != nil {
 			s.w.say(tape.Node(s.ID), "file job %d: %s", j.ID, describe.FileJob(&j))
@@ -165,7 +178,7 @@ func (j *fileJob) end(failure replica.FileFailure, why string) {
 }
 
 func (j *fileJob) answer(done replica.FileDone) {
-	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() { j.atStage("end", func() { j.s.take(done) }) })
+	j.s.later(j.r.Between(0, time.Millisecond), "file-done", func() { j.atStage("end", func() { j.s.transfers.jobs--; j.s.take(done) }) })
 }
 
 func (j *fileJob) begin() {

@@ -21,6 +21,7 @@ const (
 	badCopies    plan.FaultKind = "bad-copies"    // some copies of a server rot or vanish
 	badFile      plan.FaultKind = "bad-file"      // all copies of one file do, or all but one
 	slowCopies   plan.FaultKind = "slow-copies"   // what a server fetches from a peer arrives only when the fault ends
+	filesAway    plan.FaultKind = "files-away"    // the disk of a server's files is not mounted; an odd Arg: those of all servers
 	copyReturns  plan.FaultKind = "copy-returns"  // an operator puts the copies that a server has lost back into its folder
 	declareLost  plan.FaultKind = "declare-lost"  // an operator declares some file lost, whether it is or not
 	setBucket    plan.FaultKind = "set-bucket"    // one of two, or none
@@ -53,6 +54,7 @@ func fileFaultTypes() []FaultType {
 			s := w.serverOf(f)
 			s.fetchesFrom = max(s.fetchesFrom, w.now+time.Duration(f.For))
 		}},
+		{plan.FaultSpec{Kind: filesAway, Aim: after(coverage.FileSent, aServer), Shortest: time.Second, Longest: 4 * time.Second}, (*World).unmountFiles},
 		{plan.FaultSpec{Kind: copyReturns, Aim: after(badCopyFound, aServer)}, (*World).returnCopies},
 		{plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, nobody)}, func(w *World, f plan.Fault) {
 			if file := w.someStoredFile(f); file != nil {
@@ -177,6 +179,18 @@ func (s *Server) verifyFiles() {
 	for _, key := range s.Files.Ruined {
 		if !s.Files.Seen.HasGood(key) {
 			s.complain(key)
+		}
+	}
+}
+
+func (w *World) unmountFiles(f plan.Fault) {
+	target := w.serverOf(f)
+	for _, s := range w.Servers {
+		if !w.files.on || s != target && f.Arg%2 == 0 {
+			continue
+		}
+		if s.mountedFrom = max(s.mountedFrom, w.now+time.Duration(f.For)); s.Up && !s.transfers.away {
+			s.later(0, "unmount", s.listFiles)
 		}
 	}
 }

@@ -65,6 +65,7 @@ type Server struct {
 	staged    int                      // the life in which it staged one last
 
 	fetchesFrom time.Duration // no file comes from a peer before
+	mountedFrom time.Duration // the disk of its files is away before
 	purgesFrom  time.Duration // each purge fails before
 	untaken     time.Duration // when a client last took a long answer
 	unscrubbed  []func()      // not nil: snapshots are not done before the scrubber has come by

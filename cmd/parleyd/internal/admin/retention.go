@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,8 +20,8 @@ import (
 )
 
 type retentionFlags struct {
-	data, record string
-	yes, json    bool
+	data, record, imported string
+	yes, json              bool
 }
 
 // RetentionCommand returns parleyd retention.
@@ -33,12 +34,18 @@ func RetentionCommand(io cli.Stdio) *cobra.Command {
 			"ones erased from now on; off keeps everything. The cluster's retention covers direct conversations, groups, and\n" +
 			"rooms without one of their own. The word cluster lets a room follow it again.\n\n" +
 			"Before it sets or lowers a retention it says how much will go, and asks. A script adds --yes.\n\n" +
+			"Imported messages age from their import. --imported by-date has them age by their own dates, under all retentions\n" +
+			"and also after later imports. That asks first too, and needs feature level 8.\n\n" +
 			"ROOM is ops or '#ops'. It works on any server that runs, can be repeated, and needs feature level 7.",
 		Example: "  parleyd retention 365 --data DIR\n  parleyd retention random 30 --data DIR\n  parleyd retention decisions off --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 2 || slices.Contains(args, "") || f.data == "":
 				return cli.Usage("it is parleyd %s", cmd.Use)
+			case cmd.Flags().Changed("imported") && len(args) > 0:
+				return cli.Usage("--imported holds for all retentions, so give it in a command of its own")
+			case cmd.Flags().Changed("imported"):
+				return f.ageImports(cmd.Context(), io)
 			case len(args) == 2:
 				return f.change(cmd.Context(), io, args[0], args[1])
 			case len(args) == 1 && meansRetention(args[0]):
@@ -53,6 +60,7 @@ func RetentionCommand(io cli.Stdio) *cobra.Command {
 	}
 	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	cmd.Flags().StringVar(&f.imported, "imported", "", "`HOW` imported messages age: by-date or from-import")
 	cli.JSONFlag(cmd.Flags(), &f.json)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd
@@ -85,9 +93,14 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 			lines = append(lines, overview.RetentionIs(overview.RoomName(r), r.RetentionSec))
 		}
 	}
-	if f.json {
-		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "retention_sec": seconds, "rooms": rooms})
+	age, err := readImportedAge(ctx, f.data, time.Now())
+	if err != nil {
+		return err
 	}
+	if f.json {
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "retention_sec": seconds, "rooms": rooms, "imported": age})
+	}
+	defer age.tell(io)
 	_, err = fmt.Fprintln(io.Out, strings.Join(lines, "\n"))
 	return err
 }
@@ -102,7 +115,7 @@ func (f *retentionFlags) showRoom(ctx context.Context, io cli.Stdio, room string
 
 // preview says what a retention would erase in a room, or with "" in the cluster.
 func (f *retentionFlags) preview(ctx context.Context, room string, seconds int64) (p chat.Preview, clusterSec int64, err error) {
-	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds}
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli()}
 	if room == "" {
 		p, err = preview(ctx, f.data, q)
 		return p, p.Seconds, err
@@ -122,7 +135,11 @@ func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value s
 	if err != nil {
 		return err
 	}
-	if err := f.confirm(ctx, io, overview.RetentionWarning(p, seconds, clusterSec)); err != nil {
+	warning := overview.RetentionWarning(p, seconds, clusterSec)
+	if warning == "" {
+		defer importedAge{Staying: p.Imported}.tell(io)
+	}
+	if err := f.confirm(ctx, io, warning); err != nil {
 		return err
 	}
 	if _, err := erase(ctx, f.data, f.record, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds}); err != nil {

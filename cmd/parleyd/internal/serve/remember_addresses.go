@@ -316,11 +316,18 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 
 // warning wraps what serves the page, so that the server's status tells if its remembered flags fail.
 func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) func(context.Context, *realnet.Gateway) {
-	if m.pageError == nil {
+	var text string
+	switch {
+	case m.pageError != nil:
+		text = fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.pageError, m.pageRemedy())
+	case len(m.withoutProxy) > 0 && serve != nil:
+		text = "its proxy cannot use the page, because this start lacks --web-proxy, which " + m.line(m.withoutProxy...) + " needs. " +
+			"Give it at each start. If there is no proxy any more, start the server once with --web default --web-url off"
+	default:
 		return serve
 	}
 	return func(ctx context.Context, g *realnet.Gateway) {
-		g.Warn("remembered", cli.OneLine(fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.pageError, m.pageRemedy())))
+		g.Warn("remembered", cli.OneLine(text))
 		serve(ctx, g)
 	}
 }

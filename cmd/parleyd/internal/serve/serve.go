@@ -243,7 +243,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.Status
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
-	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.serve), true, f.recordPauses
+	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), true, f.recordPauses
 	cfg.NoSearch = f.noSearch
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default

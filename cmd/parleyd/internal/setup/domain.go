@@ -64,6 +64,18 @@ func (f *DomainFlags) Request(dir string) error {
 	return nil
 }
 
+// Noting wraps what serves the page, so that the server's status can tell when --domain is outdated.
+func (f *DomainFlags) Noting(serve func(context.Context, *realnet.Gateway)) func(context.Context, *realnet.Gateway) {
+	given, err := web.ParseDomain(f.name, "", "")
+	if serve == nil || err != nil { // there is no page, or no flag
+		return serve
+	}
+	return func(ctx context.Context, g *realnet.Gateway) {
+		g.Certificates().StartedWith(cmp.Or(given.Name, Off))
+		serve(ctx, g)
+	}
+}
+
 // Found is Request for a directory that was made just now. It says what the operator has to do.
 func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	command := f.command
@@ -157,13 +169,7 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 		},
 	}
 	f.addCA(set.Flags())
-	cmd.AddCommand(set, &cobra.Command{
-		Use: "off", Short: "Stop serving the domain, and forget its certificates and keys", Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			f.name = "off"
-			return f.change(cmd.Context(), io, data)
-		},
-	}, &cobra.Command{
+	cmd.AddCommand(set, offCommand(io, &data), &cobra.Command{
 		Use: "renew", Short: "Order new certificates now", Args: cli.NoArgs,
 		Long: "renew has the servers order all certificates now, with new keys, and ends the pause after a failure. They still keep to\n" +
 			"five validations an hour for each name, and to a pause that the CA has asked for.",
@@ -176,6 +182,46 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 		},
 	})
 	return cmd
+}
+
+func offCommand(io cli.Stdio, data *string) *cobra.Command {
+	var revoke bool
+	cmd := &cobra.Command{
+		Use: "off", Short: "Stop serving the domain, and forget its certificates and keys", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if revoke && *data != "" {
+				if err := revokeDomain(cmd.Context(), io, *data); err != nil {
+					return err
+				}
+			}
+			return (&DomainFlags{name: Off}).change(cmd.Context(), io, *data)
+		},
+	}
+	cmd.Flags().BoolVar(&revoke, "revoke", false, "after a theft of the keys: first have the CA deactivate the account, and revoke the certificates")
+	return cmd
+}
+
+func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
+	outside, err := realnet.ReadOutside(ctx, data)
+	if err != nil {
+		return cli.ExplainCallError(data, err)
+	}
+	if outside.Domain == "" {
+		return errors.New("nothing was revoked: the cluster has no domain, and so no keys")
+	}
+	ctx, stop := context.WithTimeout(ctx, 5*time.Minute)
+	defer stop()
+	done, err := realnet.RevokeDomain(ctx, data)
+	for _, line := range done {
+		fmt.Fprintln(io.Out, line)
+	}
+	switch {
+	case errors.Is(err, realnet.ErrUnconfirmed):
+		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was revoked: %w", err), "never revoke in a drill. If this cluster replaces the other one: parleyd confirm-restore")
+	case err != nil:
+		return cli.Fail(cli.ExitNo, err, "the domain and its keys stay, so you can give this command again. To forget the keys without the CA: parleyd domain off")
+	}
+	return nil
 }
 
 func operateDomain(ctx context.Context, data string, cmd chat.Command) error {
@@ -198,6 +244,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	}
 	if f.command.Name == "" {
 		fmt.Fprintln(io.Out, "the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
+		fmt.Fprintln(io.Err, "webhooks and pages under its name no longer work. A server that starts with --domain NAME turns it on again")
 		return nil
 	}
 	home, err := realnet.LoadHome(data)
@@ -210,6 +257,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	})
 	tellCA(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))
 	tellRecords(io.Out, f.command.Name, home.Servers())
+	status.AskWithKeys(ctx, status.AddressesOf(home), keys).PrintOldNames(io.Out, f.command.Name)
 	fmt.Fprintf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"parley/cmd/internal/slackarchive"
 	"parley/cmd/internal/slackimport"
+	"parley/cmd/parleyd/internal/admin"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
@@ -104,6 +105,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err != nil {
 		return refuseExport(ctx, path, err)
 	}
+	defer admin.TellImportedAge(ctx, f.io, f.data)
 	result := importResult{V: 1, DryRun: f.dryRun, Invites: []personalInvite{}}
 	if f.dryRun {
 		result.Report, err = export.DryRun(ctx, site, options)

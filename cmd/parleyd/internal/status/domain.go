@@ -28,6 +28,9 @@ type domainView struct {
 	Directory string       `json:"acme_directory"` // empty: the cluster has not taken the domain yet
 	Records   []recordView `json:"records"`
 	PageOff   []string     `json:"page_off,omitempty"` // servers that do not serve it, because they have no page
+
+	OldNames []oldNameView     `json:"old_names,omitempty"`
+	Flags    map[string]string `json:"outdated_flags,omitempty"` // by server: a --domain that is not Name
 }
 
 type recordView struct {
@@ -64,7 +67,10 @@ func (v *siteView) addSite(server string, r *wire.StatusReply) {
 	}
 	d := r.GetDomain()
 	if d != nil && v.Domain == nil {
-		v.Domain = &domainView{Name: d.GetName(), Directory: d.GetDirectory(), Records: []recordView{}}
+		v.Domain = &domainView{Name: d.GetName(), Directory: d.GetDirectory(), Records: []recordView{}, Flags: map[string]string{}}
+	}
+	if d != nil {
+		v.Domain.addOldNames(server, d)
 	}
 	if d != nil && r.GetPage() == "" {
 		v.Domain.PageOff = append(v.Domain.PageOff, server)
@@ -107,10 +113,12 @@ func (v *siteView) printDomain(w io.Writer, all bool) {
 	for _, c := range v.Certificates {
 		fmt.Fprintf(w, "certificate of %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
 	}
+	if v.Domain != nil {
+		v.PrintOldNames(w, v.Domain.Name)
+	}
 }
 
 func (c certificateView) describe(now time.Time) string {
-	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }
 	text := cli.Either(c.NotAfter == 0, "none yet", cli.Either(c.NotAfter < now.UnixMilli(), "ENDED on ", "ends on ")+date(c.NotAfter))
 	switch {
 	case c.Ordering:

@@ -116,6 +116,9 @@ func (m *MemberView) holdings(last uint64, add func(reason, text string)) {
 	if e.Files > 0 {
 		add("files", "has yet to delete the bytes of "+overview.Count(e.Files, "file"))
 	}
+	if m.Files != nil && m.Files.DiskAway {
+		add("files", "deletes erased files when their disk is mounted again")
+	}
 	if m.Aside {
 		add("set_aside", "keeps a copy in store/before-repair, and deletes it once a majority is known to hold everything")
 	}

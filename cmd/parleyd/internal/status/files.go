@@ -36,6 +36,9 @@ type memberFiles struct {
 	Scanning     bool   `json:"scanning"`   // it has not listed its disk yet, so the numbers above are 0
 	NoRoom       bool   `json:"no_room"`
 	BucketError  string `json:"bucket_error,omitempty"`
+
+	DiskFree int64 `json:"disk_free_bytes,omitempty"` // if its files have a disk of their own
+	DiskAway bool  `json:"disk_away,omitempty"`       // that disk is not mounted
 }
 
 // fileStatusOf is nil if the cluster can have no files, or the server does not tell.
@@ -54,6 +57,7 @@ func memberFilesOf(r *wire.StatusReply) *memberFiles {
 	return &memberFiles{
 		Held: f.GetHeld().GetFiles(), HeldBytes: f.GetHeld().GetBytes(), Lacking: f.GetLacking().GetFiles(), LackingBytes: f.GetLacking().GetBytes(),
 		Damaged: f.GetDamaged(), StalledMs: f.GetLackingForMs(), Scanning: !f.GetScanned(), NoRoom: f.GetNoRoom(), BucketError: cli.OneLine(f.GetBucketError()),
+		DiskFree: f.GetDiskFree(), DiskAway: f.GetDiskAway(),
 	}
 }
 
@@ -130,6 +134,9 @@ func (v *View) printFiles(w io.Writer) {
 		if m.Files != nil && (m.Files.Lacking > 0 || m.Files.Scanning) {
 			m.printFiles(w)
 		}
+		if m.Files != nil && m.Files.DiskFree > 0 && !m.Files.DiskAway {
+			fmt.Fprintf(w, "%s has %s free on the disk of its files\n", m.ID, cli.Size(m.Files.DiskFree).Rounded())
+		}
 	}
 	fmt.Fprint(w, v.changeWaits())
 }
@@ -137,6 +144,8 @@ func (v *View) printFiles(w io.Writer) {
 func (m *MemberView) printFiles(w io.Writer) {
 	switch f := m.Files; {
 	case f == nil:
+	case f.DiskAway:
+		fmt.Fprintf(w, "%s waits for the disk of its files\n", m.ID)
 	case f.Scanning:
 		fmt.Fprintf(w, "%s has not listed its files yet\n", m.ID)
 	case f.Lacking > 0:

@@ -72,6 +72,7 @@ func lookForWarnings(ctx context.Context, data, listen string) (l chat.WarningLo
 // warningLook is the view as the server with that name takes it.
 func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	l.Leads = v.Leader == self && v.Level >= uint32(chat.Teams)
+	l.NoMajority, l.LeaderFor = v.Leader == "" && v.Level >= uint32(chat.Teams), v.leading
 	for _, m := range v.Members {
 		if m.State == "down" {
 			l.Silent = append(l.Silent, m.ID)

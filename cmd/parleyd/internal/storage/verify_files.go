@@ -40,6 +40,9 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered
 
 // checkDisk hashes the copies that the server in data has. It needs none of a file that is in the bucket in force; those are only counted.
 func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
+	if err := realnet.FilesIn(data).Mounted(); err != nil {
+		return t, 0, cli.Misconfigured(err, "")
+	}
 	var own fileSources
 	own.addServer(data)
 	t.missing, err = backupfiles.Copy(ctx, "checking the files", rows.Files, own.list, backupfiles.Discard)

@@ -49,7 +49,7 @@ export function renderBrief(m, more = '') {
 export const renderClip = (name) => el('span.clip', ' ', icon(CLIP), el('bdi', name));
 
 /** kindOf says how a file is shown. Servers send the other kinds as downloads. @param {Received.File} f */
-export const kindOf = ({ type, width, height, lost }) => (lost ? 'other' : type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 5e7 ? 'picture' : 'other'));
+export const kindOf = ({ type, width, height, lost }) => (lost ? 'other' : type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 52e6 ? 'picture' : 'other'));
 
 /** @param {Shared} m @param {string} id of the message's element */
 export function renderFiles(m, id) {

@@ -48,7 +48,7 @@ export function retentionSection() {
 }
 
 /** @param {Room | undefined} room @param {number} seconds */
-const preview = (room, seconds) => askNow({ previewErasure: { kind: 'PREVIEW_KIND_RETENTION', name: room && nameOfRoom(room), seconds } });
+const preview = (room, seconds) => askNow({ previewErasure: { kind: 'PREVIEW_KIND_RETENTION', name: room && nameOfRoom(room), seconds, dateMs: Date.now() } });
 
 /** @param {string} typed */
 function secondsOf(typed) {
@@ -82,7 +82,7 @@ async function confirmRetention(room, seconds, inherited) {
   const isShown = thisDialog();
   const reply = await preview(room, seconds);
   if (!isShown()) return;
-  const { messages, conversations } = reply.preview;
+  const { messages, conversations, imported } = reply.preview;
   const inForce = room ? seconds || inherited : seconds;
   const where = room ? `in ${titleOf(room)}` : 'in all conversations, except rooms with a retention of their own';
   async function save() {
@@ -91,7 +91,9 @@ async function confirmRetention(room, seconds, inherited) {
   }
   if (inForce <= 0) return confirm('Keep everything?', `Nothing is erased for its age ${where}. What was erased does not come back.`, 'Save', save, '.primary');
   const now = messages ? `This erases ${count(messages, 'message')} and ${filesIn(reply.preview)} now${room ? '' : `, in ${count(conversations, 'conversation')}`}.`
-    : 'No message is that old yet.';
-  confirm(`Keep messages for ${keptFor(inForce)}?`, [el('b', now), ` From now on, messages and files are erased at that age ${where}. ${FINAL}`],
+    : imported ? 'This erases nothing now.' : 'No message is that old yet.';
+  const staying = imported ? [` ${count(imported, 'imported message')} with an older date will stay, because age counts from the import. To count by their dates, an operator runs `,
+    el('code', 'parleyd retention --imported by-date'), '.'] : [];
+  confirm(`Keep messages for ${keptFor(inForce)}?`, [el('b', now), ` From now on, messages and files are erased at that age ${where}. ${FINAL}`, ...staying],
     messages ? 'Erase and save' : 'Save', save);
 }

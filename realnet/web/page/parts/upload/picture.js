@@ -1,6 +1,6 @@
 // Pictures that the page draws by itself: thumbnails of attached files, and the square of one's own photo.
 
-const MAX_PIXELS = 50e6; // as at servers
+const MAX_PIXELS = 52e6; // as at servers
 
 /** @param {{type: string}} file */
 export const mayBePicture = ({ type }) => /^image\/(png|jpeg|gif|webp|avif|heic|heif|bmp)$/.test(type);

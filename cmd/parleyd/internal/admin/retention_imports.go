@@ -1,0 +1,97 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// importedAge is what the retentions in force mean for imported messages.
+type importedAge struct {
+	ByDate  bool   `json:"by_date"`
+	Staying uint64 `json:"staying"` // messages that are too old by their dates, and stay
+}
+
+const agesByDate = "imported messages age by their own dates"
+
+// readImportedAge previews the cluster's retention, and that of each room with its own.
+func readImportedAge(ctx context.Context, data string, now time.Time) (age importedAge, err error) {
+	cluster, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention})
+	if err != nil || cluster.ByDate {
+		return importedAge{ByDate: cluster.ByDate}, err
+	}
+	rooms, err := realnet.ReadRooms(ctx, data)
+	if err != nil {
+		return age, cli.ExplainCallError(data, err)
+	}
+	retentions := map[string]int64{"": cluster.Seconds}
+	for _, r := range rooms {
+		if r.RetentionSec > 0 {
+			retentions[fmt.Sprintf("%s:%d", r.Name, r.ID)] = r.RetentionSec
+		}
+	}
+	for name, seconds := range retentions {
+		p, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name, Seconds: seconds, DateMs: now.UnixMilli()})
+		if err != nil && cli.RefusalOf(err) != chat.NoSuchRoom { // a room may have been deleted meanwhile
+			return age, err
+		}
+		age.Staying += p.Imported
+	}
+	return age, nil
+}
+
+func (a importedAge) tell(io cli.Stdio) {
+	if a.ByDate {
+		fmt.Fprintln(io.Err, agesByDate+", so a retention erases the older ones at once")
+	} else if a.Staying > 0 {
+		fmt.Fprintln(io.Err, overview.ImportedStay(a.Staying))
+	}
+}
+
+// TellImportedAge says what the retentions mean for imported messages. It is only a note, so it says nothing if it cannot find out.
+func TellImportedAge(ctx context.Context, io cli.Stdio, data string) {
+	if age, err := readImportedAge(ctx, data, time.Now()); err == nil {
+		age.tell(io)
+	}
+}
+
+// ageImports is parleyd retention --imported.
+func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
+	if f.imported != "by-date" && f.imported != "from-import" {
+		return cli.Usage("--imported is %.40q, want by-date or from-import", f.imported)
+	}
+	now, byDate := time.Now(), f.imported == "by-date"
+	before, err := readImportedAge(ctx, f.data, now)
+	if err != nil {
+		return err
+	}
+	var erased uint64
+	if byDate != before.ByDate { // a repeat would set the date anew, and could erase more without saying so
+		cmd := chat.AgeImports{}
+		if byDate {
+			cmd.DateMs, erased = now.UnixMilli(), before.Staying
+			if err := f.confirm(ctx, io, fmt.Sprintf("Imported messages will age by their own dates. By this machine's clock, today is %s.\n"+
+				"This erases %s now, with any files. Erasing cannot be undone.", now.Format(time.DateOnly), overview.Count(erased, "message"))); err != nil {
+				return err
+			}
+		}
+		if _, err := erase(ctx, f.data, f.record, cmd); err != nil {
+			return err
+		}
+	}
+	if erased > 0 {
+		tellPurge(io, f.data)
+	}
+	if f.json {
+		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "by_date": byDate, "erased_messages": erased})
+	}
+	_, err = fmt.Fprintln(io.Out, cli.Either(byDate, agesByDate, "imported messages age from their import"))
+	return err
+}

@@ -1,0 +1,68 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet/wire"
+)
+
+// oldNameView is a name of an earlier domain. Dates are Unix milliseconds. Those of the last uses are 0 if no server has seen one since
+// it started.
+type oldNameView struct {
+	Name      string `json:"name"`
+	NotAfter  int64  `json:"not_after_ms"`
+	WebhookMs int64  `json:"webhook_ms"`
+	PageMs    int64  `json:"page_ms"`
+	OtherMs   int64  `json:"other_ms"`
+}
+
+// addOldNames takes what one server knows of earlier domains.
+func (d *domainView) addOldNames(server string, told *wire.DomainStatus) {
+	if told.GetFlag() != "" {
+		d.Flags[server] = told.GetFlag()
+	}
+	for _, old := range told.GetOldNames() {
+		i := slices.IndexFunc(d.OldNames, func(v oldNameView) bool { return v.Name == old.GetName() })
+		if i < 0 {
+			i, d.OldNames = len(d.OldNames), append(d.OldNames, oldNameView{Name: old.GetName(), NotAfter: old.GetNotAfterMs()})
+		}
+		v := &d.OldNames[i]
+		v.WebhookMs, v.PageMs, v.OtherMs = max(v.WebhookMs, old.GetWebhookMs()), max(v.PageMs, old.GetPageMs()), max(v.OtherMs, old.GetOtherMs())
+	}
+}
+
+// PrintOldNames says what is left of the domains before the present one.
+func (v *siteView) PrintOldNames(w io.Writer, present string) {
+	if v.Domain == nil {
+		return
+	}
+	for _, old := range v.Domain.OldNames {
+		fmt.Fprintf(w, "old name %s: %s on %s; %s\n", old.Name,
+			cli.Either(old.NotAfter < time.Now().UnixMilli(), "STOPPED working", "stops working"), date(old.NotAfter), old.uses())
+	}
+	if len(v.Domain.OldNames) > 0 {
+		fmt.Fprintf(w, "  Put %s into the URLs of all webhooks. People sign in there, install the page anew, and turn notifications on again.\n", present)
+	}
+	for _, server := range slices.Sorted(maps.Keys(v.Domain.Flags)) {
+		fmt.Fprintf(w, "%s was started with --domain %s: take that out of its command, or its next start undoes the change to %s\n",
+			server, v.Domain.Flags[server], present)
+	}
+}
+
+func (v oldNameView) uses() string {
+	var list []string
+	for i, ms := range []int64{v.WebhookMs, v.PageMs, v.OtherMs} {
+		if ms != 0 {
+			list = append(list, fmt.Sprintf("by %s on %s", []string{"a webhook", "a page", "some visitor"}[i], date(ms)))
+		}
+	}
+	return cli.Either(list == nil, "not used since the change, or since the servers started", "last used "+strings.Join(list, ", "))
+}
+
+func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }

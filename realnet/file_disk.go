@@ -1,0 +1,173 @@
+package realnet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/dustin/go-humanize"
+
+	"parley/core/replica"
+	"parley/realnet/internal/blob"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/sqlite"
+	"parley/realnet/wire"
+)
+
+// fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the store's works.
+type fileDisk struct {
+	telling sync.Mutex  // keeps FilesDisk.Away and the next FilesFound in order
+	away    atomic.Bool // the replica was told so. It changes under telling
+	jobs    atomic.Int64
+
+	elsewhere atomic.Bool // the folder is a link or a mount point
+	doubted   atomic.Bool // a write may have failed, and none has been tried since
+	failing   atomic.Bool
+	low       atomic.Bool
+	free      atomic.Int64
+}
+
+const (
+	awayTopic    = "files disk away"
+	failingTopic = "files disk failing"
+	lowTopic     = "files disk space"
+)
+
+func (f *files) folder() string { return datadir.FilesPath(f.server.cfg.Dir) }
+
+// noticeAway looks whether the disk is there. If it is not, the replica has been told by the time that noticeAway returns.
+func (f *files) noticeAway() bool {
+	err := f.store.Mounted()
+	if err == nil {
+		return false
+	}
+	f.disk.telling.Lock()
+	defer f.disk.telling.Unlock()
+	if !f.disk.away.Swap(true) {
+		f.server.warn(awayTopic, fmt.Sprintf("it stores and serves no files, because %v. %s", err, mountRemedy(f.store)))
+		f.server.post(happening{input: replica.FilesDisk{Away: true}})
+	}
+	return true
+}
+
+func mountRemedy(store *blob.Store) string {
+	return "Mount the disk. If it is lost for good, put an empty one in its place, and delete " + store.NotePath()
+}
+
+// scan tells the replica which copies are on the disk: at the start, and when the disk is back.
+func (f *files) scan(ctx context.Context) {
+	if f.noticeAway() || f.disk.jobs.Load() > 0 {
+		return
+	}
+	if f.disk.away.Load() {
+		if err := MayUseFiles(f.server.cfg.Dir); err != nil {
+			f.server.warn(awayTopic, fmt.Sprintf("it stores and serves no files: %v. Mount this server's own disk", err))
+			return
+		}
+		f.claim()
+	}
+	found, err := f.store.Recover(ctx)
+	for attempt := 1; err != nil && attempt < scanAttempts && rest(ctx, lookEvery); attempt++ {
+		found, err = f.store.Recover(ctx)
+	}
+	elsewhere := filesAreElsewhere(f.server.cfg.Dir)
+	if ctx.Err() != nil || f.noticeAway() {
+		return
+	}
+	if err != nil {
+		f.server.warn(filesTopic, fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
+	}
+	if elsewhere {
+		f.disk.elsewhere.Store(true)
+		f.disk.doubted.Store(true)
+	} else {
+		f.store.Unmark()
+	}
+	f.lookAtFileDisk(ctx)
+	f.disk.telling.Lock()
+	defer f.disk.telling.Unlock()
+	f.tellFound(found)
+	f.disk.away.Store(false)
+	f.server.warn(awayTopic, "")
+}
+
+// lookAtFileDisk measures the disk, and tries a write if one has failed.
+func (f *files) lookAtFileDisk(ctx context.Context) {
+	d := &f.disk
+	if free, total, err := sqlite.DiskSpace(f.folder()); err == nil && d.elsewhere.Load() {
+		text := lowSpace(f.folder(), free, total, "uploads")
+		d.free.Store(free)
+		d.low.Store(text != "")
+		f.server.warn(lowTopic, text)
+		f.server.post(happening{input: replica.FilesDisk{Room: free - 2*f.reserve(total)}})
+	}
+	if d.doubted.Swap(false) || d.failing.Load() {
+		text := ""
+		if err := f.tryWrite(ctx); err != nil && ctx.Err() == nil {
+			text = fmt.Sprintf("it cannot store files: %v. %s", err, writeRemedy(err))
+		}
+		d.failing.Store(text != "")
+		f.server.warn(failingTopic, text)
+	}
+}
+
+// reserve is space.soft for a disk of files with this size.
+func (f *files) reserve(total int64) int64 {
+	if f.disk.elsewhere.Load() {
+		return min(f.soft, total/ofDisk)
+	}
+	return f.soft
+}
+
+// doubt has the disk tried, if an error may come from it.
+func (f *files) doubt(err error) {
+	if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) {
+		f.disk.doubted.Store(true)
+	}
+}
+
+func (f *files) tryWrite(ctx context.Context) error {
+	draft, err := f.store.Receive(ctx, 1, strings.NewReader("?"))
+	if err != nil {
+		return err
+	}
+	if draft.Discard(); f.disk.elsewhere.Load() {
+		return f.store.Mark()
+	}
+	return nil
+}
+
+func writeRemedy(err error) string {
+	switch {
+	case blob.NoSpace(err):
+		return "Make room on that disk. If it has room, check its inodes (df -i) and the user's quota"
+	case errors.Is(err, fs.ErrPermission):
+		return "Give that folder to the user who runs the server"
+	}
+	return "Check that disk (see dmesg), and that it is mounted for writing. The service also needs its folder in ReadWritePaths"
+}
+
+// describeDisk completes a status. The leader warns of the quota for all, once nine tenths of it are used.
+func (f *files) describeDisk(reply *wire.StatusReply, quota int64) {
+	d, s := &f.disk, reply.Files
+	s.DiskFree, s.DiskLow, s.DiskAway, s.DiskFailing, s.Quota = d.free.Load(), d.low.Load(), d.away.Load(), d.failing.Load(), quota
+	if used := s.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
+		reply.WarningTopics = append(reply.WarningTopics, "cluster file quota")
+		reply.Warnings = append(reply.Warnings, fmt.Sprintf("the files take %s of their quota of %s, and uploads beyond it are refused. "+
+			"Erase old files, or raise it: parleyd set file-quota-cluster SIZE", humanize.IBytes(uint64(used)), humanize.IBytes(uint64(quota))))
+	}
+}
+
+// lowSpace returns the warning for a disk with less than 1 GiB and less than a fifth free, or nothing. That is before anything is refused.
+func lowSpace(path string, free, total int64, refused string) string {
+	if free >= min(ampleSpace, total/5) {
+		return ""
+	}
+	return fmt.Sprintf("the disk of %s has only %s free, and %s stop when it is nearly full. Make room there, or enlarge it",
+		path, humanize.IBytes(uint64(max(free, 0))), refused)
+}

@@ -1,0 +1,139 @@
+package certs
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/asn1"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+)
+
+// A CA that revokes a certificate, or is about to, says so by ACME Renewal Information (RFC 9773). Each server asks about the two
+// certificates that it serves. Package acme lacks this request.
+
+const (
+	askEvery      = 6 * time.Hour // unless the CA wants it more often
+	askAtMost     = time.Minute
+	askAfterError = time.Hour
+)
+
+// window is when the CA wants a certificate renewed.
+type window struct{ Start, End time.Time }
+
+// isEarly says that the usual renewal would be too late for a window, and that the window has begun.
+func (w window) isEarly(cert chat.Certificate, now time.Time) bool {
+	return !w.Start.IsZero() && w.End.After(w.Start) && w.End.UnixMilli() < cert.RenewAtMs() && now.After(w.Start)
+}
+
+// advice is what the CA has last said of a name.
+type advice struct {
+	window
+	chain string
+	next  time.Time // when to ask again. A new certificate waits too, so a CA that recalls each one causes no flood of orders
+}
+
+// followAdvice asks the CA when that is due, and has all certificates renewed if it wants one of them replaced.
+func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time) {
+	for _, name := range k.names() {
+		cert, a := d.Certificate(name), k.adviceOn(name)
+		if cert.Chain == "" || cert.Directory != d.Directory || now.UnixMilli() > cert.NotAfterMs || d.Inherited(k.cluster.Fork) {
+			continue
+		}
+		if now.After(a.next) {
+			w, pause, err := askWindow(ctx, d, cert)
+			if err == nil {
+				a.window, a.chain = w, cert.Chain
+			} else if pause = askAfterError; ctx.Err() == nil {
+				k.cluster.Log.Info("the CA does not say when to renew a certificate", "name", name, "err", oneLine(err.Error()))
+			}
+			if w.isEarly(cert, now) {
+				pause = askEvery
+			}
+			a.next = now.Add(pause)
+			k.advice.Store(name, a)
+		}
+		if latest, _ := k.cluster.Domain(); latest == d && !cert.Wanted && !cert.Open && k.recalled(cert, now) != "" {
+			_, _ = k.cluster.Decide(ctx, chat.RenewCertificates{}) // the next look repeats it
+			return
+		}
+	}
+}
+
+func (k *Keeper) adviceOn(name string) advice {
+	stored, _ := k.advice.Load(name)
+	a, _ := stored.(advice)
+	return a
+}
+
+// recalled returns the warning about a certificate that the CA wants replaced, or nothing.
+func (k *Keeper) recalled(cert chat.Certificate, now time.Time) string {
+	if a := k.adviceOn(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
+		return ""
+	}
+	return "the CA wants the certificate of " + cert.Name + " replaced early, and may have revoked it. The servers order a new one: parleyd domain shows how far that is"
+}
+
+// askWindow returns the zero window if the CA does not offer this.
+func askWindow(ctx context.Context, d *chat.Domain, cert chat.Certificate) (_ window, pause time.Duration, _ error) {
+	client, err := newClient(d)
+	if err != nil {
+		return window{}, 0, err
+	}
+	defer client.HTTPClient.CloseIdleConnections()
+	get := func(url string, into any) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+		if err != nil {
+			return err
+		}
+		request.Header.Set("User-Agent", client.UserAgent)
+		answer, err := client.HTTPClient.Do(request)
+		if err != nil {
+			return err
+		}
+		defer answer.Body.Close()
+		if pause = retryAfter(answer.Header.Get("Retry-After")); answer.StatusCode != http.StatusOK {
+			return fmt.Errorf("HTTP status %d", answer.StatusCode)
+		}
+		return json.NewDecoder(io.LimitReader(answer.Body, maxChain)).Decode(into)
+	}
+	var directory struct{ RenewalInfo string }
+	if err := get(d.Directory, &directory); err != nil || directory.RenewalInfo == "" {
+		return window{}, askEvery, err
+	}
+	var info struct{ SuggestedWindow window }
+	id, err := renewalID(cert)
+	if err == nil {
+		err = get(strings.TrimSuffix(directory.RenewalInfo, "/")+"/"+id, &info)
+	}
+	return info.SuggestedWindow, pause, err
+}
+
+func retryAfter(header string) time.Duration {
+	pause := askEvery
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		pause = time.Duration(seconds) * time.Second
+	} else if date, err := http.ParseTime(header); err == nil {
+		pause = time.Until(date)
+	}
+	return min(max(pause, askAtMost), askEvery)
+}
+
+// renewalID names a certificate by its issuer's key and its serial number in DER (section 4.1).
+func renewalID(cert chat.Certificate) (string, error) {
+	pair, err := tls.X509KeyPair([]byte(cert.Chain), []byte(cert.Key))
+	if err != nil {
+		return "", err
+	}
+	var serial asn1.RawValue
+	der, _ := asn1.Marshal(pair.Leaf.SerialNumber) // a number
+	_, err = asn1.Unmarshal(der, &serial)
+	return base64.RawURLEncoding.EncodeToString(pair.Leaf.AuthorityKeyId) + "." + base64.RawURLEncoding.EncodeToString(serial.Bytes), err
+}

@@ -1,0 +1,87 @@
+package certs
+
+import (
+	"context"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/acme"
+
+	"parley/core/chat"
+)
+
+// Revoke makes the domain's keys worthless to a thief. It returns a sentence for each step that has succeeded, and can be repeated.
+//
+// The account goes first, so that nobody orders with it meanwhile. Each certificate is then revoked with its own key, which needs no
+// account, and proves to the CA that the key is compromised (RFC 8555, section 7.6).
+func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
+	d, _ := c.Domain()
+	if d == nil {
+		return nil, nil
+	}
+	var problems []string
+	if text, err := deactivate(ctx, d); err != nil {
+		problems = append(problems, fmt.Sprintf("deactivate the account at %s: %s", d.Directory, oneLine(detailOf(err))))
+	} else {
+		done = append(done, text)
+	}
+	if latest, _ := c.Domain(); latest != nil { // an order may have ended meanwhile
+		d = latest
+	}
+	for _, cert := range d.Certificates {
+		if cert.Chain == "" || cert.NotAfterMs < time.Now().UnixMilli() {
+			continue
+		}
+		if err := revoke(ctx, *d, cert); err != nil {
+			problems = append(problems, fmt.Sprintf("revoke the certificate of %s at %s: %s", cert.Name, cert.Directory, oneLine(detailOf(err))))
+		} else {
+			done = append(done, "the certificate of "+cert.Name+" is revoked")
+		}
+	}
+	if problems != nil {
+		err = errors.New(strings.Join(problems, "; "))
+	}
+	return done, err
+}
+
+func deactivate(ctx context.Context, d *chat.Domain) (done string, _ error) {
+	if len(d.Certificates) == 0 || d.Directory == chat.LetsEncrypt && allReserved(d) {
+		return "the cluster has never asked the CA for a certificate", nil
+	}
+	client, err := newClient(d)
+	if err != nil {
+		return "", err
+	}
+	defer client.HTTPClient.CloseIdleConnections()
+	account, err := client.GetReg(ctx, "") // DeactivateReg would take any failure of this for a missing account
+	problem, _ := errors.AsType[*acme.Error](err)
+	switch {
+	case errors.Is(err, acme.ErrNoAccount):
+		return "the CA knows no account with the cluster's key. If it has issued certificates, a thief may have changed that key: tell the CA", nil
+	case problem != nil && strings.HasSuffix(problem.ProblemType, ":unauthorized"): // it is deactivated already (section 7.3.6)
+		err = nil
+	case err == nil && account.Status != acme.StatusDeactivated:
+		client.KID = acme.KeyID(account.URI)
+		err = client.DeactivateReg(ctx)
+	}
+	return "the account at " + d.Directory + " is deactivated", err
+}
+
+func allReserved(d *chat.Domain) bool {
+	return !slices.ContainsFunc(d.Certificates, func(c chat.Certificate) bool { return !isReserved(c.Name) })
+}
+
+func revoke(ctx context.Context, d chat.Domain, cert chat.Certificate) error {
+	d.Directory, d.AccountKey = cert.Directory, cert.Key
+	client, err := newClient(&d)
+	leaf, _ := pem.Decode([]byte(cert.Chain))
+	if err != nil || leaf == nil {
+		return errors.New("it cannot be read")
+	}
+	defer client.HTTPClient.CloseIdleConnections()
+	return client.RevokeCert(ctx, client.Key, leaf.Bytes, acme.CRLReasonKeyCompromise)
+}

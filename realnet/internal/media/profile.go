@@ -1,0 +1,97 @@
+package media
+
+import (
+	"bytes"
+	"compress/zlib"
+	"encoding/binary"
+	"hash/crc32"
+	"io"
+	"slices"
+)
+
+// An ICC profile says which colours the numbers in a picture mean. Phones use Display P3, and without its profile such a picture looks
+// pale. Go's codecs drop profiles, so this file copies one from a picture to its preview.
+
+const (
+	jpegProfile = "ICC_PROFILE\x00\x01\x01"    // part 1 of 1
+	maxProfile  = 1<<16 - 3 - len(jpegProfile) // what one segment of a JPEG holds. Display P3 has about 500 bytes
+	maxSegments = 1000                         // that are searched for it
+)
+
+// readProfile returns nil unless the picture has a whole profile for RGB. One for grey or CMYK would not fit the preview.
+func readProfile(file *io.SectionReader, kind string) []byte {
+	var r io.Reader
+	switch kind {
+	case "image/jpeg":
+		r = findJPEGProfile(file)
+	case "image/png":
+		r = findPNGProfile(file)
+	case "image/webp": // it follows the extended header (RFC 9649, section 2.7)
+		if head := bytesAt(file, 30, 8); string(head[:4]) == "ICCP" {
+			r = io.NewSectionReader(file, 38, int64(binary.LittleEndian.Uint32(head[4:])))
+		}
+	}
+	if r == nil {
+		return nil
+	}
+	p, err := io.ReadAll(io.LimitReader(r, int64(maxProfile)))
+	if err != nil || len(p) < 128 || string(p[16:20]) != "RGB " || string(p[36:40]) != "acsp" {
+		return nil
+	}
+	if size := binary.BigEndian.Uint32(p); 128 <= size && size <= uint32(len(p)) {
+		return p[:size]
+	}
+	return nil
+}
+
+func findJPEGProfile(file *io.SectionReader) io.Reader {
+	const app2, startOfScan, head = 0xe2, 0xda, int64(4 + len(jpegProfile))
+	for at, n := int64(2), 0; n < maxSegments; n++ {
+		b := bytesAt(file, at, int(head))
+		size := 2 + int64(binary.BigEndian.Uint16(b[2:]))
+		if b[0] != 0xff || b[1] == startOfScan {
+			break
+		}
+		if b[1] == app2 && string(b[4:]) == jpegProfile && size > head {
+			return io.NewSectionReader(file, at+head, size-head)
+		}
+		at += size
+	}
+	return nil
+}
+
+func findPNGProfile(file *io.SectionReader) io.Reader {
+	for at, n := int64(8), 0; n < maxSegments && at < file.Size(); n++ {
+		b := bytesAt(file, at, 8+80) // size and type; a profile then has a name, a zero, and the method of compression
+		switch string(b[4:8]) {
+		case "IDAT":
+			return nil
+		case "iCCP":
+			r, err := zlib.NewReader(io.NewSectionReader(file, at+8+int64(bytes.IndexByte(b[8:], 0))+2, 2*int64(maxProfile)))
+			if err != nil {
+				return nil
+			}
+			return r
+		}
+		at += 12 + int64(binary.BigEndian.Uint32(b))
+	}
+	return nil
+}
+
+// withProfile puts a profile into a PNG or JPEG that Go has encoded.
+func withProfile(picture, profile []byte) []byte {
+	if profile == nil {
+		return picture
+	}
+	if picture[0] == 0xff {
+		head := binary.BigEndian.AppendUint16([]byte{0xff, 0xe2}, uint16(2+len(jpegProfile)+len(profile)))
+		return slices.Concat(picture[:2], head, []byte(jpegProfile), profile, picture[2:])
+	}
+	const afterHeader = 33
+	chunk := bytes.NewBufferString("iCCPICC\x00\x00")
+	w := zlib.NewWriter(chunk)
+	_, _ = w.Write(profile) // into memory
+	_ = w.Close()
+	return slices.Concat(picture[:afterHeader], binary.BigEndian.AppendUint32(nil, uint32(chunk.Len()-4)),
+		binary.BigEndian.AppendUint32(chunk.Bytes(), crc32.ChecksumIEEE(chunk.Bytes())), picture[afterHeader:])
+}

@@ -1,0 +1,46 @@
+package chatmodel
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Imported messages that age by their dates, by core/chat/rules/erasure.md.
+
+// calendar is the date that an operator has given, and the cluster time of that entry.
+type calendar struct{ dateMs, time int64 }
+
+func (m *Model) ageImports(c chat.AgeImports) chat.Result {
+	if c.DateMs < 0 || c.DateMs > 1e15 {
+		return refusal(chat.BadRetention)
+	}
+	m.calendar.set(m.at.Index, calendar{c.DateMs, m.at.Time})
+	return chat.Result{}
+}
+
+// Today is the date at a position and a cluster time, or 0 if imported messages age from their import.
+func (m *Model) Today(pos uint64, now int64) int64 {
+	c := m.calendar.at(pos)
+	return when(c.dateMs != 0, c.dateMs+time.Duration(now-c.time).Milliseconds())
+}
+
+// OldByDate counts the first messages that are imported, and have reached an age at a date.
+func (v *Conversation) OldByDate(todayMs int64, age time.Duration, pos uint64) (n uint64) {
+	for todayMs > 0 && age > 0 && v.HasImported(n+1, pos) && todayMs-v.Messages[n].Date >= age.Milliseconds() {
+		n++
+	}
+	return n
+}
+
+// expireImported goes by the model's own dates of the messages, and not by the leader's.
+func (m *Model) expireImported(c chat.ExpireImported) {
+	for _, item := range c.Items {
+		v := m.Conversation(item.Conversation)
+		if v != nil && v.Erased(Now) < item.Through && item.Through <= v.OldByDate(m.Today(Now, m.at.Time), m.Retention(v, Now), Now) {
+			m.observer.Met(coverage.ExpiredByDate)
+			m.eraseThrough(v, item.Through)
+		}
+	}
+}

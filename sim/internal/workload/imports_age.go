@@ -1,0 +1,26 @@
+package workload
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// ageImports makes some messages of an imported conversation an hour old by their dates, and sets that retention. Half of the time the
+// operator takes it back, while the leader may be looking for them.
+func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
+	w, today := c.World, pick(r, v.Messages...).Date+time.Hour.Milliseconds()
+	previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today}, chat.SetRetention{Cluster: true, Seconds: 3600})
+	askServer(w, r, chat.AgeImports{DateMs: today})
+	if r.UpTo(2) == 0 {
+		w.After(r.Between(0, 30*time.Millisecond), "age-imports", uint64(c.Number), func() {
+			if !w.Healed() {
+				askServer(w, r, chat.AgeImports{})
+			}
+		})
+	}
+}
