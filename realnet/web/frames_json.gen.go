@@ -549,6 +549,8 @@ func appendErasurePreviewJSON(b []byte, m *wire.ErasurePreview) []byte {
 		b = append(appendFileCountJSON(append(b, `"files":`...), v), ',')
 	}
 	b = append(strconv.AppendInt(append(b, `"seconds":`...), m.GetSeconds(), 10), ',')
+	b = append(strconv.AppendBool(append(b, `"byDate":`...), m.GetByDate()), ',')
+	b = append(strconv.AppendUint(append(b, `"imported":`...), m.GetImported(), 10), ',')
 	return closeJSON(b, '}')
 }
 

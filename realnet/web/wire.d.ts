@@ -513,6 +513,7 @@ declare namespace Sent {
     name?: string;
     seconds?: number | `${bigint}`;
     deleted?: boolean;
+    dateMs?: number | `${bigint}`;
   };
 
   type PreviewKind =
@@ -1088,6 +1089,8 @@ declare namespace Received {
     conversations: number;
     files?: FileCount;
     seconds: number;
+    byDate: boolean;
+    imported: number;
   };
 
   type FileCount = {

@@ -11873,6 +11873,8 @@ type DomainStatus struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Directory     string                 `protobuf:"bytes,2,opt,name=directory,proto3" json:"directory,omitempty"` // of the CA; empty: the cluster has not taken the domain yet
 	Records       []*DNSRecord           `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`     // that lead to this server or should, and those of the shared name that lead to none
+	OldNames      []*OldName             `protobuf:"bytes,130,rep,name=old_names,json=oldNames,proto3" json:"old_names,omitempty"`
+	Flag          string                 `protobuf:"bytes,131,opt,name=flag,proto3" json:"flag,omitempty"` // the --domain with which this server was started, if that is not the name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11928,6 +11930,202 @@ func (x *DomainStatus) GetRecords() []*DNSRecord {
 	return nil
 }
 
+func (x *DomainStatus) GetOldNames() []*OldName {
+	if x != nil {
+		return x.OldNames
+	}
+	return nil
+}
+
+func (x *DomainStatus) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
+}
+
+// OldName is a name of an earlier domain, which is served until its certificate ends. All dates are Unix milliseconds.
+type OldName struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	NotAfterMs int64                  `protobuf:"varint,2,opt,name=not_after_ms,json=notAfterMs,proto3" json:"not_after_ms,omitempty"`
+	// The last requests under it that this server has had since it started; 0: none.
+	WebhookMs     int64 `protobuf:"varint,3,opt,name=webhook_ms,json=webhookMs,proto3" json:"webhook_ms,omitempty"`
+	PageMs        int64 `protobuf:"varint,4,opt,name=page_ms,json=pageMs,proto3" json:"page_ms,omitempty"`
+	OtherMs       int64 `protobuf:"varint,5,opt,name=other_ms,json=otherMs,proto3" json:"other_ms,omitempty"`
+	Urgent        bool  `protobuf:"varint,6,opt,name=urgent,proto3" json:"urgent,omitempty"` // it is still used, and ends soon or has ended
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OldName) Reset() {
+	*x = OldName{}
+	mi := &file_parley_proto_msgTypes[127]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OldName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OldName) ProtoMessage() {}
+
+func (x *OldName) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[127]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OldName.ProtoReflect.Descriptor instead.
+func (*OldName) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{127}
+}
+
+func (x *OldName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *OldName) GetNotAfterMs() int64 {
+	if x != nil {
+		return x.NotAfterMs
+	}
+	return 0
+}
+
+func (x *OldName) GetWebhookMs() int64 {
+	if x != nil {
+		return x.WebhookMs
+	}
+	return 0
+}
+
+func (x *OldName) GetPageMs() int64 {
+	if x != nil {
+		return x.PageMs
+	}
+	return 0
+}
+
+func (x *OldName) GetOtherMs() int64 {
+	if x != nil {
+		return x.OtherMs
+	}
+	return 0
+}
+
+func (x *OldName) GetUrgent() bool {
+	if x != nil {
+		return x.Urgent
+	}
+	return false
+}
+
+type RevokeDomainRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeDomainRequest) Reset() {
+	*x = RevokeDomainRequest{}
+	mi := &file_parley_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeDomainRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeDomainRequest) ProtoMessage() {}
+
+func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
+func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{128}
+}
+
+type RevokeDomainReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Done          []string               `protobuf:"bytes,1,rep,name=done,proto3" json:"done,omitempty"`                // a sentence for each step that has succeeded
+	Problem       string                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`          // why others have failed
+	Unconfirmed   bool                   `protobuf:"varint,3,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // the cluster was restored, and has asked the CA nothing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeDomainReply) Reset() {
+	*x = RevokeDomainReply{}
+	mi := &file_parley_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeDomainReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeDomainReply) ProtoMessage() {}
+
+func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
+func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *RevokeDomainReply) GetDone() []string {
+	if x != nil {
+		return x.Done
+	}
+	return nil
+}
+
+func (x *RevokeDomainReply) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *RevokeDomainReply) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
 type DNSRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -11941,7 +12139,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11953,7 +12151,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11966,7 +12164,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -12020,7 +12218,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12032,7 +12230,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12045,7 +12243,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -12108,7 +12306,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12120,7 +12318,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12133,7 +12331,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -12172,7 +12370,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12184,7 +12382,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12197,7 +12395,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -12304,7 +12502,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12316,7 +12514,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12329,7 +12527,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -12368,7 +12566,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12380,7 +12578,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12393,7 +12591,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 type UpgradeRequest struct {
@@ -12404,7 +12602,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12416,7 +12614,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12429,7 +12627,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 type UpgradeReply struct {
@@ -12441,7 +12639,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12453,7 +12651,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12466,7 +12664,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -12487,7 +12685,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12499,7 +12697,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12512,7 +12710,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -12542,7 +12740,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12554,7 +12752,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12567,7 +12765,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -12613,7 +12811,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12625,7 +12823,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12638,7 +12836,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *File) GetKey() string {
@@ -12699,7 +12897,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12711,7 +12909,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12724,7 +12922,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -12743,7 +12941,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12755,7 +12953,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12768,7 +12966,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -12791,7 +12989,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12803,7 +13001,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12816,7 +13014,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -12865,7 +13063,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12877,7 +13075,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12890,7 +13088,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -12925,7 +13123,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12937,7 +13135,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12950,7 +13148,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -12979,7 +13177,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12991,7 +13189,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13004,7 +13202,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -13047,7 +13245,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13059,7 +13257,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13072,7 +13270,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -13106,7 +13304,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13118,7 +13316,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13131,7 +13329,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -13157,7 +13355,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13169,7 +13367,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13182,7 +13380,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -13210,7 +13408,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13222,7 +13420,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13235,7 +13433,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -13311,7 +13509,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13323,7 +13521,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13336,7 +13534,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -13372,13 +13570,18 @@ type FileStatus struct {
 	Unconfirmed   bool       `protobuf:"varint,11,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                         // it is an ancestor's, and is only read
 	BucketError   string     `protobuf:"bytes,12,opt,name=bucket_error,json=bucketError,proto3" json:"bucket_error,omitempty"`       // of this server's last request there
 	ChangeWaits   string     `protobuf:"bytes,13,opt,name=change_waits,json=changeWaits,proto3" json:"change_waits,omitempty"`       // at the leader: why a change of voters waits for files
+	DiskFree      int64      `protobuf:"varint,130,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`              // bytes on the disk of its files, if that is not the disk of its directory
+	DiskLow       bool       `protobuf:"varint,131,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`                 // that disk is filling up
+	DiskAway      bool       `protobuf:"varint,132,opt,name=disk_away,json=diskAway,proto3" json:"disk_away,omitempty"`              // it is not mounted
+	DiskFailing   bool       `protobuf:"varint,133,opt,name=disk_failing,json=diskFailing,proto3" json:"disk_failing,omitempty"`     // it cannot be written to
+	Quota         int64      `protobuf:"varint,134,opt,name=quota,proto3" json:"quota,omitempty"`                                    // the setting file-quota-cluster; 0: off
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13390,7 +13593,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13403,7 +13606,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -13511,6 +13714,41 @@ func (x *FileStatus) GetChangeWaits() string {
 	return ""
 }
 
+func (x *FileStatus) GetDiskFree() int64 {
+	if x != nil {
+		return x.DiskFree
+	}
+	return 0
+}
+
+func (x *FileStatus) GetDiskLow() bool {
+	if x != nil {
+		return x.DiskLow
+	}
+	return false
+}
+
+func (x *FileStatus) GetDiskAway() bool {
+	if x != nil {
+		return x.DiskAway
+	}
+	return false
+}
+
+func (x *FileStatus) GetDiskFailing() bool {
+	if x != nil {
+		return x.DiskFailing
+	}
+	return false
+}
+
+func (x *FileStatus) GetQuota() int64 {
+	if x != nil {
+		return x.Quota
+	}
+	return 0
+}
+
 // FileSurvey lists files that are lost, or that some member is not known to hold.
 type FileSurvey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13522,7 +13760,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13534,7 +13772,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13547,7 +13785,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -13575,7 +13813,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13587,7 +13825,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13600,7 +13838,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -13633,7 +13871,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13645,7 +13883,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13658,7 +13896,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -13677,7 +13915,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13689,7 +13927,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13702,7 +13940,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -13723,7 +13961,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13735,7 +13973,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13748,7 +13986,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -13782,7 +14020,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13794,7 +14032,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13807,7 +14045,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -13833,7 +14071,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13845,7 +14083,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13858,7 +14096,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -13876,7 +14114,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13888,7 +14126,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13901,7 +14139,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 type OutsideReply struct {
@@ -13918,7 +14156,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13930,7 +14168,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13943,7 +14181,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -14003,7 +14241,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14015,7 +14253,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14028,7 +14266,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -14090,7 +14328,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14102,7 +14340,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14115,7 +14353,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -14142,7 +14380,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14154,7 +14392,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14167,7 +14405,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -14193,7 +14431,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14205,7 +14443,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14218,7 +14456,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -14235,7 +14473,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14247,7 +14485,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14260,7 +14498,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -14306,7 +14544,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14318,7 +14556,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14331,7 +14569,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 type ShowNotify struct {
@@ -14342,7 +14580,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14354,7 +14592,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14367,7 +14605,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -14379,7 +14617,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14391,7 +14629,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14404,7 +14642,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 type NotifyState struct {
@@ -14422,7 +14660,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14434,7 +14672,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14447,7 +14685,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -14509,7 +14747,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14521,7 +14759,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14534,7 +14772,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -14563,7 +14801,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14575,7 +14813,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14588,7 +14826,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -14635,7 +14873,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14647,7 +14885,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14660,7 +14898,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -14722,7 +14960,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14734,7 +14972,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14747,7 +14985,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -14775,7 +15013,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14787,7 +15025,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14800,7 +15038,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -14834,7 +15072,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14846,7 +15084,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14859,7 +15097,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -14886,7 +15124,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14898,7 +15136,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14911,7 +15149,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -14938,7 +15176,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14950,7 +15188,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14963,7 +15201,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 type EraseUser struct {
@@ -14976,7 +15214,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14988,7 +15226,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15001,7 +15239,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *EraseUser) GetName() string {
@@ -15029,7 +15267,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15041,7 +15279,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15054,7 +15292,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -15087,7 +15325,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15099,7 +15337,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15112,7 +15350,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -15135,7 +15373,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15147,7 +15385,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15160,7 +15398,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -15208,7 +15446,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15220,7 +15458,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15233,7 +15471,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -15253,16 +15491,17 @@ func (x *ErasedSpan) GetThrough() uint64 {
 type PreviewErasure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          PreviewKind            `protobuf:"varint,1,opt,name=kind,proto3,enum=parley.v1.PreviewKind" json:"kind,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`        // "#room", "#room:ID" or an account. For a retention, empty means the cluster
-	Seconds       int64                  `protobuf:"varint,3,opt,name=seconds,proto3" json:"seconds,omitempty"` // as in SetRetention
-	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"` // the last deleted account of that name which is not erased, even if a living one has the name
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`                      // "#room", "#room:ID" or an account. For a retention, empty means the cluster
+	Seconds       int64                  `protobuf:"varint,3,opt,name=seconds,proto3" json:"seconds,omitempty"`               // as in SetRetention
+	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`               // the last deleted account of that name which is not erased, even if a living one has the name
+	DateMs        int64                  `protobuf:"varint,130,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"` // for a retention: the present Unix time, for ErasurePreview.imported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15274,7 +15513,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15287,7 +15526,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -15318,6 +15557,13 @@ func (x *PreviewErasure) GetDeleted() bool {
 	return false
 }
 
+func (x *PreviewErasure) GetDateMs() int64 {
+	if x != nil {
+		return x.DateMs
+	}
+	return 0
+}
+
 type ErasurePreview struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
@@ -15327,14 +15573,16 @@ type ErasurePreview struct {
 	Messages      uint64                 `protobuf:"varint,5,opt,name=messages,proto3" json:"messages,omitempty"` // not counted for an account
 	Conversations uint64                 `protobuf:"varint,6,opt,name=conversations,proto3" json:"conversations,omitempty"`
 	Files         *FileCount             `protobuf:"bytes,7,opt,name=files,proto3" json:"files,omitempty"`
-	Seconds       int64                  `protobuf:"varint,8,opt,name=seconds,proto3" json:"seconds,omitempty"` // the retention that the room or the cluster has now
+	Seconds       int64                  `protobuf:"varint,8,opt,name=seconds,proto3" json:"seconds,omitempty"`               // the retention that the room or the cluster has now
+	ByDate        bool                   `protobuf:"varint,130,opt,name=by_date,json=byDate,proto3" json:"by_date,omitempty"` // imported messages age by their dates. If not, …
+	Imported      uint64                 `protobuf:"varint,131,opt,name=imported,proto3" json:"imported,omitempty"`           // … so many stay that are too old by their dates
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15346,7 +15594,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15359,7 +15607,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -15418,6 +15666,20 @@ func (x *ErasurePreview) GetSeconds() int64 {
 	return 0
 }
 
+func (x *ErasurePreview) GetByDate() bool {
+	if x != nil {
+		return x.ByDate
+	}
+	return false
+}
+
+func (x *ErasurePreview) GetImported() uint64 {
+	if x != nil {
+		return x.Imported
+	}
+	return 0
+}
+
 type ListReports struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -15427,7 +15689,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15439,7 +15701,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15452,7 +15714,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -15473,7 +15735,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15485,7 +15747,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15498,7 +15760,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -15535,7 +15797,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15547,7 +15809,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15560,7 +15822,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -15608,7 +15870,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15620,7 +15882,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15633,7 +15895,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -15660,7 +15922,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15672,7 +15934,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15685,7 +15947,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -15715,7 +15977,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15727,7 +15989,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15740,7 +16002,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -15800,7 +16062,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15812,7 +16074,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15825,7 +16087,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -15924,7 +16186,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15936,7 +16198,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15949,7 +16211,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -15982,7 +16244,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15994,7 +16256,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16007,7 +16269,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -16026,7 +16288,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16038,7 +16300,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16051,7 +16313,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -16070,7 +16332,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16082,7 +16344,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16095,7 +16357,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -16122,7 +16384,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16134,7 +16396,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16147,7 +16409,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -16224,7 +16486,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16236,7 +16498,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16249,7 +16511,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -16281,7 +16543,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16293,7 +16555,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16306,7 +16568,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *Offboard) GetName() string {
@@ -16360,7 +16622,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16372,7 +16634,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16385,7 +16647,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -16420,7 +16682,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16432,7 +16694,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16445,7 +16707,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -16571,7 +16833,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16583,7 +16845,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16596,7 +16858,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *CreateBot) GetName() string {
@@ -16623,7 +16885,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16635,7 +16897,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16648,7 +16910,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -16676,7 +16938,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16688,7 +16950,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16701,7 +16963,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -16726,7 +16988,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16738,7 +17000,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16751,7 +17013,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 type ImportSiteReply struct {
@@ -16763,7 +17025,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16775,7 +17037,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16788,7 +17050,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -16807,7 +17069,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16819,7 +17081,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16832,7 +17094,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -16855,7 +17117,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16867,7 +17129,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16880,7 +17142,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -17828,11 +18090,27 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x123\n" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
-	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\"p\n" +
+	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
-	"\arecords\x18\x03 \x03(\v2\x14.parley.v1.DNSRecordR\arecords\"w\n" +
+	"\arecords\x18\x03 \x03(\v2\x14.parley.v1.DNSRecordR\arecords\x120\n" +
+	"\told_names\x18\x82\x01 \x03(\v2\x12.parley.v1.OldNameR\boldNames\x12\x13\n" +
+	"\x04flag\x18\x83\x01 \x01(\tR\x04flag\"\xaa\x01\n" +
+	"\aOldName\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\fnot_after_ms\x18\x02 \x01(\x03R\n" +
+	"notAfterMs\x12\x1d\n" +
+	"\n" +
+	"webhook_ms\x18\x03 \x01(\x03R\twebhookMs\x12\x17\n" +
+	"\apage_ms\x18\x04 \x01(\x03R\x06pageMs\x12\x19\n" +
+	"\bother_ms\x18\x05 \x01(\x03R\aotherMs\x12\x16\n" +
+	"\x06urgent\x18\x06 \x01(\bR\x06urgent\"\x15\n" +
+	"\x13RevokeDomainRequest\"c\n" +
+	"\x11RevokeDomainReply\x12\x12\n" +
+	"\x04done\x18\x01 \x03(\tR\x04done\x12\x18\n" +
+	"\aproblem\x18\x02 \x01(\tR\aproblem\x12 \n" +
+	"\vunconfirmed\x18\x03 \x01(\bR\vunconfirmed\"w\n" +
 	"\tDNSRecord\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x14\n" +
@@ -17940,7 +18218,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04room\x18\t \x01(\x03R\x04room\"7\n" +
 	"\tFileCount\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\"\xc1\x04\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\"\xd4\x05\n" +
 	"\n" +
 	"FileStatus\x12&\n" +
 	"\x03all\x18\x01 \x01(\v2\x14.parley.v1.FileCountR\x03all\x120\n" +
@@ -17958,7 +18236,12 @@ const file_parley_proto_rawDesc = "" +
 	" \x01(\tR\x06bucket\x12 \n" +
 	"\vunconfirmed\x18\v \x01(\bR\vunconfirmed\x12!\n" +
 	"\fbucket_error\x18\f \x01(\tR\vbucketError\x12!\n" +
-	"\fchange_waits\x18\r \x01(\tR\vchangeWaits\"M\n" +
+	"\fchange_waits\x18\r \x01(\tR\vchangeWaits\x12\x1c\n" +
+	"\tdisk_free\x18\x82\x01 \x01(\x03R\bdiskFree\x12\x1a\n" +
+	"\bdisk_low\x18\x83\x01 \x01(\bR\adiskLow\x12\x1c\n" +
+	"\tdisk_away\x18\x84\x01 \x01(\bR\bdiskAway\x12\"\n" +
+	"\fdisk_failing\x18\x85\x01 \x01(\bR\vdiskFailing\x12\x15\n" +
+	"\x05quota\x18\x86\x01 \x01(\x03R\x05quota\"M\n" +
 	"\n" +
 	"FileSurvey\x12+\n" +
 	"\x04list\x18\x01 \x03(\v2\x17.parley.v1.SurveyedFileR\x04list\x12\x12\n" +
@@ -18079,12 +18362,13 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"ErasedSpan\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough\"\x84\x01\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough\"\x9e\x01\n" +
 	"\x0ePreviewErasure\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.parley.v1.PreviewKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\aseconds\x18\x03 \x01(\x03R\aseconds\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\bR\adeleted\"\xec\x01\n" +
+	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x18\n" +
+	"\adate_ms\x18\x82\x01 \x01(\x03R\x06dateMs\"\xa3\x02\n" +
 	"\x0eErasurePreview\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x12\n" +
@@ -18093,7 +18377,9 @@ const file_parley_proto_rawDesc = "" +
 	"\bmessages\x18\x05 \x01(\x04R\bmessages\x12$\n" +
 	"\rconversations\x18\x06 \x01(\x04R\rconversations\x12*\n" +
 	"\x05files\x18\a \x01(\v2\x14.parley.v1.FileCountR\x05files\x12\x18\n" +
-	"\aseconds\x18\b \x01(\x03R\aseconds\"#\n" +
+	"\aseconds\x18\b \x01(\x03R\aseconds\x12\x18\n" +
+	"\aby_date\x18\x82\x01 \x01(\bR\x06byDate\x12\x1b\n" +
+	"\bimported\x18\x83\x01 \x01(\x04R\bimported\"#\n" +
 	"\vListReports\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"a\n" +
 	"\n" +
@@ -18315,7 +18601,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xab\t\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xf9\t\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
@@ -18332,7 +18618,8 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"CheckFiles\x12\x1c.parley.v1.CheckFilesRequest\x1a\x16.parley.v1.CheckedFile0\x01\x12C\n" +
 	"\tTryBucket\x12\x1b.parley.v1.TryBucketRequest\x1a\x19.parley.v1.TryBucketReply\x12=\n" +
-	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReply\x126\n" +
+	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReply\x12L\n" +
+	"\fRevokeDomain\x12\x1e.parley.v1.RevokeDomainRequest\x1a\x1c.parley.v1.RevokeDomainReply\x126\n" +
 	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x12F\n" +
 	"\n" +
 	"ImportSite\x12\x1c.parley.v1.ImportSiteRequest\x1a\x1a.parley.v1.ImportSiteReply\x12:\n" +
@@ -18354,226 +18641,229 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 206)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 209)
 var file_parley_proto_goTypes = []any{
-	(RaftKind)(0),              // 0: parley.v1.RaftKind
-	(Placement)(0),             // 1: parley.v1.Placement
-	(RoomOp)(0),                // 2: parley.v1.RoomOp
-	(ConfigureOp)(0),           // 3: parley.v1.ConfigureOp
-	(RoomOption)(0),            // 4: parley.v1.RoomOption
-	(ListKind)(0),              // 5: parley.v1.ListKind
-	(Class)(0),                 // 6: parley.v1.Class
-	(EventKind)(0),             // 7: parley.v1.EventKind
-	(Why)(0),                   // 8: parley.v1.Why
-	(Role)(0),                  // 9: parley.v1.Role
-	(NotifyLevel)(0),           // 10: parley.v1.NotifyLevel
-	(PreviewKind)(0),           // 11: parley.v1.PreviewKind
-	(*MeetRequest)(nil),        // 12: parley.v1.MeetRequest
-	(*MeetReply)(nil),          // 13: parley.v1.MeetReply
-	(*PeerFrame)(nil),          // 14: parley.v1.PeerFrame
-	(*PageNote)(nil),           // 15: parley.v1.PageNote
-	(*PeerChallenge)(nil),      // 16: parley.v1.PeerChallenge
-	(*PeerHello)(nil),          // 17: parley.v1.PeerHello
-	(*Roster)(nil),             // 18: parley.v1.Roster
-	(*JoinRequest)(nil),        // 19: parley.v1.JoinRequest
-	(*JoinReply)(nil),          // 20: parley.v1.JoinReply
-	(*ChangeRequest)(nil),      // 21: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),       // 22: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),            // 23: parley.v1.PeerKey
-	(*PeerSeen)(nil),           // 24: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),        // 25: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),        // 26: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),    // 27: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),    // 28: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),      // 29: parley.v1.SettingsReply
-	(*Setting)(nil),            // 30: parley.v1.Setting
-	(*AccountsRequest)(nil),    // 31: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),      // 32: parley.v1.AccountsReply
-	(*Account)(nil),            // 33: parley.v1.Account
-	(*Missing)(nil),            // 34: parley.v1.Missing
-	(*Entries)(nil),            // 35: parley.v1.Entries
-	(*Digests)(nil),            // 36: parley.v1.Digests
-	(*VoterDigest)(nil),        // 37: parley.v1.VoterDigest
-	(*Refill)(nil),             // 38: parley.v1.Refill
-	(*RaftMessage)(nil),        // 39: parley.v1.RaftMessage
-	(*RaftMark)(nil),           // 40: parley.v1.RaftMark
-	(*Presence)(nil),           // 41: parley.v1.Presence
-	(*HeardItem)(nil),          // 42: parley.v1.HeardItem
-	(*Mark)(nil),               // 43: parley.v1.Mark
-	(*Chunk)(nil),              // 44: parley.v1.Chunk
-	(*ChunkAck)(nil),           // 45: parley.v1.ChunkAck
-	(*ClientFrame)(nil),        // 46: parley.v1.ClientFrame
-	(*Screen)(nil),             // 47: parley.v1.Screen
-	(*ClientHello)(nil),        // 48: parley.v1.ClientHello
-	(*Call)(nil),               // 49: parley.v1.Call
-	(*Signup)(nil),             // 50: parley.v1.Signup
-	(*Login)(nil),              // 51: parley.v1.Login
-	(*Logout)(nil),             // 52: parley.v1.Logout
-	(*Passwd)(nil),             // 53: parley.v1.Passwd
-	(*DeleteAccount)(nil),      // 54: parley.v1.DeleteAccount
-	(*Send)(nil),               // 55: parley.v1.Send
-	(*Void)(nil),               // 56: parley.v1.Void
-	(*List)(nil),               // 57: parley.v1.List
-	(*History)(nil),            // 58: parley.v1.History
-	(*Whoami)(nil),             // 59: parley.v1.Whoami
-	(*Set)(nil),                // 60: parley.v1.Set
-	(*Search)(nil),             // 61: parley.v1.Search
-	(*Found)(nil),              // 62: parley.v1.Found
-	(*Hit)(nil),                // 63: parley.v1.Hit
-	(*Block)(nil),              // 64: parley.v1.Block
-	(*Unblock)(nil),            // 65: parley.v1.Unblock
-	(*ListBlocked)(nil),        // 66: parley.v1.ListBlocked
-	(*CreateInvite)(nil),       // 67: parley.v1.CreateInvite
-	(*SetRole)(nil),            // 68: parley.v1.SetRole
-	(*Suspend)(nil),            // 69: parley.v1.Suspend
-	(*Resume)(nil),             // 70: parley.v1.Resume
-	(*ResetPassword)(nil),      // 71: parley.v1.ResetPassword
-	(*CleanRooms)(nil),         // 72: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),         // 73: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),       // 74: parley.v1.RevokeInvite
-	(*ListInvites)(nil),        // 75: parley.v1.ListInvites
-	(*InviteList)(nil),         // 76: parley.v1.InviteList
-	(*OpenInvite)(nil),         // 77: parley.v1.OpenInvite
-	(*ListDevices)(nil),        // 78: parley.v1.ListDevices
-	(*DeviceList)(nil),         // 79: parley.v1.DeviceList
-	(*Device)(nil),             // 80: parley.v1.Device
-	(*EndDevices)(nil),         // 81: parley.v1.EndDevices
-	(*CreateReset)(nil),        // 82: parley.v1.CreateReset
-	(*UseReset)(nil),           // 83: parley.v1.UseReset
-	(*ListAllRooms)(nil),       // 84: parley.v1.ListAllRooms
-	(*RoomList)(nil),           // 85: parley.v1.RoomList
-	(*RoomOverview)(nil),       // 86: parley.v1.RoomOverview
-	(*Where)(nil),              // 87: parley.v1.Where
-	(*ChangeRoom)(nil),         // 88: parley.v1.ChangeRoom
-	(*Edit)(nil),               // 89: parley.v1.Edit
-	(*Unsend)(nil),             // 90: parley.v1.Unsend
-	(*MarkRead)(nil),           // 91: parley.v1.MarkRead
-	(*ListConversations)(nil),  // 92: parley.v1.ListConversations
-	(*ListRooms)(nil),          // 93: parley.v1.ListRooms
-	(*ListMembers)(nil),        // 94: parley.v1.ListMembers
-	(*Summary)(nil),            // 95: parley.v1.Summary
-	(*RoomMember)(nil),         // 96: parley.v1.RoomMember
-	(*Listing)(nil),            // 97: parley.v1.Listing
-	(*React)(nil),              // 98: parley.v1.React
-	(*Pin)(nil),                // 99: parley.v1.Pin
-	(*Follow)(nil),             // 100: parley.v1.Follow
-	(*MarkThread)(nil),         // 101: parley.v1.MarkThread
-	(*SetProfile)(nil),         // 102: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),      // 103: parley.v1.ConfigureRoom
-	(*SetRoomOption)(nil),      // 104: parley.v1.SetRoomOption
-	(*SetChoice)(nil),          // 105: parley.v1.SetChoice
-	(*ListChoices)(nil),        // 106: parley.v1.ListChoices
-	(*ChoiceList)(nil),         // 107: parley.v1.ChoiceList
-	(*Choice)(nil),             // 108: parley.v1.Choice
-	(*ListMessages)(nil),       // 109: parley.v1.ListMessages
-	(*ListPeople)(nil),         // 110: parley.v1.ListPeople
-	(*People)(nil),             // 111: parley.v1.People
-	(*Person)(nil),             // 112: parley.v1.Person
-	(*Typing)(nil),             // 113: parley.v1.Typing
-	(*Typist)(nil),             // 114: parley.v1.Typist
-	(*Activity)(nil),           // 115: parley.v1.Activity
-	(*Reaction)(nil),           // 116: parley.v1.Reaction
-	(*ActivityChange)(nil),     // 117: parley.v1.ActivityChange
-	(*Attach)(nil),             // 118: parley.v1.Attach
-	(*Ack)(nil),                // 119: parley.v1.Ack
-	(*Detach)(nil),             // 120: parley.v1.Detach
-	(*ServerFrame)(nil),        // 121: parley.v1.ServerFrame
-	(*ServerHello)(nil),        // 122: parley.v1.ServerHello
-	(*Ancestor)(nil),           // 123: parley.v1.Ancestor
-	(*Member)(nil),             // 124: parley.v1.Member
-	(*Policy)(nil),             // 125: parley.v1.Policy
-	(*Reply)(nil),              // 126: parley.v1.Reply
-	(*Result)(nil),             // 127: parley.v1.Result
-	(*Page)(nil),               // 128: parley.v1.Page
-	(*Thread)(nil),             // 129: parley.v1.Thread
-	(*Identity)(nil),           // 130: parley.v1.Identity
-	(*Message)(nil),            // 131: parley.v1.Message
-	(*Event)(nil),              // 132: parley.v1.Event
-	(*Attached)(nil),           // 133: parley.v1.Attached
-	(*Push)(nil),               // 134: parley.v1.Push
-	(*Closing)(nil),            // 135: parley.v1.Closing
-	(*StatusRequest)(nil),      // 136: parley.v1.StatusRequest
-	(*StatusReply)(nil),        // 137: parley.v1.StatusReply
-	(*DomainStatus)(nil),       // 138: parley.v1.DomainStatus
-	(*DNSRecord)(nil),          // 139: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),  // 140: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),     // 141: parley.v1.RollbackReport
-	(*MemberStatus)(nil),       // 142: parley.v1.MemberStatus
-	(*BackupStatus)(nil),       // 143: parley.v1.BackupStatus
-	(*BackupRequest)(nil),      // 144: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),     // 145: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),       // 146: parley.v1.UpgradeReply
-	(*BackupPart)(nil),         // 147: parley.v1.BackupPart
-	(*BackupHead)(nil),         // 148: parley.v1.BackupHead
-	(*File)(nil),               // 149: parley.v1.File
-	(*DropFile)(nil),           // 150: parley.v1.DropFile
-	(*SetPhoto)(nil),           // 151: parley.v1.SetPhoto
-	(*UploadHead)(nil),         // 152: parley.v1.UploadHead
-	(*UploadPart)(nil),         // 153: parley.v1.UploadPart
-	(*UploadReply)(nil),        // 154: parley.v1.UploadReply
-	(*DownloadRequest)(nil),    // 155: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),       // 156: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),   // 157: parley.v1.FetchFileRequest
-	(*FilePart)(nil),           // 158: parley.v1.FilePart
-	(*FileReport)(nil),         // 159: parley.v1.FileReport
-	(*FileCount)(nil),          // 160: parley.v1.FileCount
-	(*FileStatus)(nil),         // 161: parley.v1.FileStatus
-	(*FileSurvey)(nil),         // 162: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),       // 163: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil), // 164: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),  // 165: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),        // 166: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),   // 167: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),     // 168: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),     // 169: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),       // 170: parley.v1.OutsideReply
-	(*NotifySettings)(nil),     // 171: parley.v1.NotifySettings
-	(*SetNotify)(nil),          // 172: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),     // 173: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),         // 174: parley.v1.AskPushKey
-	(*Subscribe)(nil),          // 175: parley.v1.Subscribe
-	(*Unsubscribe)(nil),        // 176: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),         // 177: parley.v1.ShowNotify
-	(*TryNotify)(nil),          // 178: parley.v1.TryNotify
-	(*NotifyState)(nil),        // 179: parley.v1.NotifyState
-	(*ConversationLevel)(nil),  // 180: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),      // 181: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),  // 182: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),      // 183: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),      // 184: parley.v1.ReportMessage
-	(*DismissReport)(nil),      // 185: parley.v1.DismissReport
-	(*DeleteRoom)(nil),         // 186: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),       // 187: parley.v1.EraseAccount
-	(*EraseUser)(nil),          // 188: parley.v1.EraseUser
-	(*SetRetention)(nil),       // 189: parley.v1.SetRetention
-	(*ListErased)(nil),         // 190: parley.v1.ListErased
-	(*ErasedList)(nil),         // 191: parley.v1.ErasedList
-	(*ErasedSpan)(nil),         // 192: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),     // 193: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),     // 194: parley.v1.ErasurePreview
-	(*ListReports)(nil),        // 195: parley.v1.ListReports
-	(*ReportList)(nil),         // 196: parley.v1.ReportList
-	(*Report)(nil),             // 197: parley.v1.Report
-	(*ListActions)(nil),        // 198: parley.v1.ListActions
-	(*ActionList)(nil),         // 199: parley.v1.ActionList
-	(*Action)(nil),             // 200: parley.v1.Action
-	(*ErasureStatus)(nil),      // 201: parley.v1.ErasureStatus
-	(*CreateHook)(nil),         // 202: parley.v1.CreateHook
-	(*RevokeHook)(nil),         // 203: parley.v1.RevokeHook
-	(*ListHooks)(nil),          // 204: parley.v1.ListHooks
-	(*HookList)(nil),           // 205: parley.v1.HookList
-	(*Hook)(nil),               // 206: parley.v1.Hook
-	(*TakeHook)(nil),           // 207: parley.v1.TakeHook
-	(*Offboard)(nil),           // 208: parley.v1.Offboard
-	(*ListBelongings)(nil),     // 209: parley.v1.ListBelongings
-	(*Belongings)(nil),         // 210: parley.v1.Belongings
-	(*CreateBot)(nil),          // 211: parley.v1.CreateBot
-	(*SetBotToken)(nil),        // 212: parley.v1.SetBotToken
-	(*Relay)(nil),              // 213: parley.v1.Relay
-	(*ImportSiteRequest)(nil),  // 214: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),    // 215: parley.v1.ImportSiteReply
-	(*ImportBatch)(nil),        // 216: parley.v1.ImportBatch
-	(*PostCounts)(nil),         // 217: parley.v1.PostCounts
+	(RaftKind)(0),               // 0: parley.v1.RaftKind
+	(Placement)(0),              // 1: parley.v1.Placement
+	(RoomOp)(0),                 // 2: parley.v1.RoomOp
+	(ConfigureOp)(0),            // 3: parley.v1.ConfigureOp
+	(RoomOption)(0),             // 4: parley.v1.RoomOption
+	(ListKind)(0),               // 5: parley.v1.ListKind
+	(Class)(0),                  // 6: parley.v1.Class
+	(EventKind)(0),              // 7: parley.v1.EventKind
+	(Why)(0),                    // 8: parley.v1.Why
+	(Role)(0),                   // 9: parley.v1.Role
+	(NotifyLevel)(0),            // 10: parley.v1.NotifyLevel
+	(PreviewKind)(0),            // 11: parley.v1.PreviewKind
+	(*MeetRequest)(nil),         // 12: parley.v1.MeetRequest
+	(*MeetReply)(nil),           // 13: parley.v1.MeetReply
+	(*PeerFrame)(nil),           // 14: parley.v1.PeerFrame
+	(*PageNote)(nil),            // 15: parley.v1.PageNote
+	(*PeerChallenge)(nil),       // 16: parley.v1.PeerChallenge
+	(*PeerHello)(nil),           // 17: parley.v1.PeerHello
+	(*Roster)(nil),              // 18: parley.v1.Roster
+	(*JoinRequest)(nil),         // 19: parley.v1.JoinRequest
+	(*JoinReply)(nil),           // 20: parley.v1.JoinReply
+	(*ChangeRequest)(nil),       // 21: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),        // 22: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),             // 23: parley.v1.PeerKey
+	(*PeerSeen)(nil),            // 24: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),         // 25: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),         // 26: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),     // 27: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),     // 28: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),       // 29: parley.v1.SettingsReply
+	(*Setting)(nil),             // 30: parley.v1.Setting
+	(*AccountsRequest)(nil),     // 31: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),       // 32: parley.v1.AccountsReply
+	(*Account)(nil),             // 33: parley.v1.Account
+	(*Missing)(nil),             // 34: parley.v1.Missing
+	(*Entries)(nil),             // 35: parley.v1.Entries
+	(*Digests)(nil),             // 36: parley.v1.Digests
+	(*VoterDigest)(nil),         // 37: parley.v1.VoterDigest
+	(*Refill)(nil),              // 38: parley.v1.Refill
+	(*RaftMessage)(nil),         // 39: parley.v1.RaftMessage
+	(*RaftMark)(nil),            // 40: parley.v1.RaftMark
+	(*Presence)(nil),            // 41: parley.v1.Presence
+	(*HeardItem)(nil),           // 42: parley.v1.HeardItem
+	(*Mark)(nil),                // 43: parley.v1.Mark
+	(*Chunk)(nil),               // 44: parley.v1.Chunk
+	(*ChunkAck)(nil),            // 45: parley.v1.ChunkAck
+	(*ClientFrame)(nil),         // 46: parley.v1.ClientFrame
+	(*Screen)(nil),              // 47: parley.v1.Screen
+	(*ClientHello)(nil),         // 48: parley.v1.ClientHello
+	(*Call)(nil),                // 49: parley.v1.Call
+	(*Signup)(nil),              // 50: parley.v1.Signup
+	(*Login)(nil),               // 51: parley.v1.Login
+	(*Logout)(nil),              // 52: parley.v1.Logout
+	(*Passwd)(nil),              // 53: parley.v1.Passwd
+	(*DeleteAccount)(nil),       // 54: parley.v1.DeleteAccount
+	(*Send)(nil),                // 55: parley.v1.Send
+	(*Void)(nil),                // 56: parley.v1.Void
+	(*List)(nil),                // 57: parley.v1.List
+	(*History)(nil),             // 58: parley.v1.History
+	(*Whoami)(nil),              // 59: parley.v1.Whoami
+	(*Set)(nil),                 // 60: parley.v1.Set
+	(*Search)(nil),              // 61: parley.v1.Search
+	(*Found)(nil),               // 62: parley.v1.Found
+	(*Hit)(nil),                 // 63: parley.v1.Hit
+	(*Block)(nil),               // 64: parley.v1.Block
+	(*Unblock)(nil),             // 65: parley.v1.Unblock
+	(*ListBlocked)(nil),         // 66: parley.v1.ListBlocked
+	(*CreateInvite)(nil),        // 67: parley.v1.CreateInvite
+	(*SetRole)(nil),             // 68: parley.v1.SetRole
+	(*Suspend)(nil),             // 69: parley.v1.Suspend
+	(*Resume)(nil),              // 70: parley.v1.Resume
+	(*ResetPassword)(nil),       // 71: parley.v1.ResetPassword
+	(*CleanRooms)(nil),          // 72: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),          // 73: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),        // 74: parley.v1.RevokeInvite
+	(*ListInvites)(nil),         // 75: parley.v1.ListInvites
+	(*InviteList)(nil),          // 76: parley.v1.InviteList
+	(*OpenInvite)(nil),          // 77: parley.v1.OpenInvite
+	(*ListDevices)(nil),         // 78: parley.v1.ListDevices
+	(*DeviceList)(nil),          // 79: parley.v1.DeviceList
+	(*Device)(nil),              // 80: parley.v1.Device
+	(*EndDevices)(nil),          // 81: parley.v1.EndDevices
+	(*CreateReset)(nil),         // 82: parley.v1.CreateReset
+	(*UseReset)(nil),            // 83: parley.v1.UseReset
+	(*ListAllRooms)(nil),        // 84: parley.v1.ListAllRooms
+	(*RoomList)(nil),            // 85: parley.v1.RoomList
+	(*RoomOverview)(nil),        // 86: parley.v1.RoomOverview
+	(*Where)(nil),               // 87: parley.v1.Where
+	(*ChangeRoom)(nil),          // 88: parley.v1.ChangeRoom
+	(*Edit)(nil),                // 89: parley.v1.Edit
+	(*Unsend)(nil),              // 90: parley.v1.Unsend
+	(*MarkRead)(nil),            // 91: parley.v1.MarkRead
+	(*ListConversations)(nil),   // 92: parley.v1.ListConversations
+	(*ListRooms)(nil),           // 93: parley.v1.ListRooms
+	(*ListMembers)(nil),         // 94: parley.v1.ListMembers
+	(*Summary)(nil),             // 95: parley.v1.Summary
+	(*RoomMember)(nil),          // 96: parley.v1.RoomMember
+	(*Listing)(nil),             // 97: parley.v1.Listing
+	(*React)(nil),               // 98: parley.v1.React
+	(*Pin)(nil),                 // 99: parley.v1.Pin
+	(*Follow)(nil),              // 100: parley.v1.Follow
+	(*MarkThread)(nil),          // 101: parley.v1.MarkThread
+	(*SetProfile)(nil),          // 102: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),       // 103: parley.v1.ConfigureRoom
+	(*SetRoomOption)(nil),       // 104: parley.v1.SetRoomOption
+	(*SetChoice)(nil),           // 105: parley.v1.SetChoice
+	(*ListChoices)(nil),         // 106: parley.v1.ListChoices
+	(*ChoiceList)(nil),          // 107: parley.v1.ChoiceList
+	(*Choice)(nil),              // 108: parley.v1.Choice
+	(*ListMessages)(nil),        // 109: parley.v1.ListMessages
+	(*ListPeople)(nil),          // 110: parley.v1.ListPeople
+	(*People)(nil),              // 111: parley.v1.People
+	(*Person)(nil),              // 112: parley.v1.Person
+	(*Typing)(nil),              // 113: parley.v1.Typing
+	(*Typist)(nil),              // 114: parley.v1.Typist
+	(*Activity)(nil),            // 115: parley.v1.Activity
+	(*Reaction)(nil),            // 116: parley.v1.Reaction
+	(*ActivityChange)(nil),      // 117: parley.v1.ActivityChange
+	(*Attach)(nil),              // 118: parley.v1.Attach
+	(*Ack)(nil),                 // 119: parley.v1.Ack
+	(*Detach)(nil),              // 120: parley.v1.Detach
+	(*ServerFrame)(nil),         // 121: parley.v1.ServerFrame
+	(*ServerHello)(nil),         // 122: parley.v1.ServerHello
+	(*Ancestor)(nil),            // 123: parley.v1.Ancestor
+	(*Member)(nil),              // 124: parley.v1.Member
+	(*Policy)(nil),              // 125: parley.v1.Policy
+	(*Reply)(nil),               // 126: parley.v1.Reply
+	(*Result)(nil),              // 127: parley.v1.Result
+	(*Page)(nil),                // 128: parley.v1.Page
+	(*Thread)(nil),              // 129: parley.v1.Thread
+	(*Identity)(nil),            // 130: parley.v1.Identity
+	(*Message)(nil),             // 131: parley.v1.Message
+	(*Event)(nil),               // 132: parley.v1.Event
+	(*Attached)(nil),            // 133: parley.v1.Attached
+	(*Push)(nil),                // 134: parley.v1.Push
+	(*Closing)(nil),             // 135: parley.v1.Closing
+	(*StatusRequest)(nil),       // 136: parley.v1.StatusRequest
+	(*StatusReply)(nil),         // 137: parley.v1.StatusReply
+	(*DomainStatus)(nil),        // 138: parley.v1.DomainStatus
+	(*OldName)(nil),             // 139: parley.v1.OldName
+	(*RevokeDomainRequest)(nil), // 140: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),   // 141: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),           // 142: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),   // 143: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),      // 144: parley.v1.RollbackReport
+	(*MemberStatus)(nil),        // 145: parley.v1.MemberStatus
+	(*BackupStatus)(nil),        // 146: parley.v1.BackupStatus
+	(*BackupRequest)(nil),       // 147: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),      // 148: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),        // 149: parley.v1.UpgradeReply
+	(*BackupPart)(nil),          // 150: parley.v1.BackupPart
+	(*BackupHead)(nil),          // 151: parley.v1.BackupHead
+	(*File)(nil),                // 152: parley.v1.File
+	(*DropFile)(nil),            // 153: parley.v1.DropFile
+	(*SetPhoto)(nil),            // 154: parley.v1.SetPhoto
+	(*UploadHead)(nil),          // 155: parley.v1.UploadHead
+	(*UploadPart)(nil),          // 156: parley.v1.UploadPart
+	(*UploadReply)(nil),         // 157: parley.v1.UploadReply
+	(*DownloadRequest)(nil),     // 158: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),        // 159: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),    // 160: parley.v1.FetchFileRequest
+	(*FilePart)(nil),            // 161: parley.v1.FilePart
+	(*FileReport)(nil),          // 162: parley.v1.FileReport
+	(*FileCount)(nil),           // 163: parley.v1.FileCount
+	(*FileStatus)(nil),          // 164: parley.v1.FileStatus
+	(*FileSurvey)(nil),          // 165: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),        // 166: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),  // 167: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),   // 168: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),         // 169: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),    // 170: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),      // 171: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),      // 172: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),        // 173: parley.v1.OutsideReply
+	(*NotifySettings)(nil),      // 174: parley.v1.NotifySettings
+	(*SetNotify)(nil),           // 175: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),      // 176: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),          // 177: parley.v1.AskPushKey
+	(*Subscribe)(nil),           // 178: parley.v1.Subscribe
+	(*Unsubscribe)(nil),         // 179: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),          // 180: parley.v1.ShowNotify
+	(*TryNotify)(nil),           // 181: parley.v1.TryNotify
+	(*NotifyState)(nil),         // 182: parley.v1.NotifyState
+	(*ConversationLevel)(nil),   // 183: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),       // 184: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),   // 185: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),       // 186: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),       // 187: parley.v1.ReportMessage
+	(*DismissReport)(nil),       // 188: parley.v1.DismissReport
+	(*DeleteRoom)(nil),          // 189: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),        // 190: parley.v1.EraseAccount
+	(*EraseUser)(nil),           // 191: parley.v1.EraseUser
+	(*SetRetention)(nil),        // 192: parley.v1.SetRetention
+	(*ListErased)(nil),          // 193: parley.v1.ListErased
+	(*ErasedList)(nil),          // 194: parley.v1.ErasedList
+	(*ErasedSpan)(nil),          // 195: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),      // 196: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),      // 197: parley.v1.ErasurePreview
+	(*ListReports)(nil),         // 198: parley.v1.ListReports
+	(*ReportList)(nil),          // 199: parley.v1.ReportList
+	(*Report)(nil),              // 200: parley.v1.Report
+	(*ListActions)(nil),         // 201: parley.v1.ListActions
+	(*ActionList)(nil),          // 202: parley.v1.ActionList
+	(*Action)(nil),              // 203: parley.v1.Action
+	(*ErasureStatus)(nil),       // 204: parley.v1.ErasureStatus
+	(*CreateHook)(nil),          // 205: parley.v1.CreateHook
+	(*RevokeHook)(nil),          // 206: parley.v1.RevokeHook
+	(*ListHooks)(nil),           // 207: parley.v1.ListHooks
+	(*HookList)(nil),            // 208: parley.v1.HookList
+	(*Hook)(nil),                // 209: parley.v1.Hook
+	(*TakeHook)(nil),            // 210: parley.v1.TakeHook
+	(*Offboard)(nil),            // 211: parley.v1.Offboard
+	(*ListBelongings)(nil),      // 212: parley.v1.ListBelongings
+	(*Belongings)(nil),          // 213: parley.v1.Belongings
+	(*CreateBot)(nil),           // 214: parley.v1.CreateBot
+	(*SetBotToken)(nil),         // 215: parley.v1.SetBotToken
+	(*Relay)(nil),               // 216: parley.v1.Relay
+	(*ImportSiteRequest)(nil),   // 217: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),     // 218: parley.v1.ImportSiteReply
+	(*ImportBatch)(nil),         // 219: parley.v1.ImportBatch
+	(*PostCounts)(nil),          // 220: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	16,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -18601,8 +18891,8 @@ var file_parley_proto_depIdxs = []int32{
 	21,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	22,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	114, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	159, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	213, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	162, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	216, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	30,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	33,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
 	37,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
@@ -18667,34 +18957,34 @@ var file_parley_proto_depIdxs = []int32{
 	104, // 88: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
 	105, // 89: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
 	106, // 90: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	150, // 91: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	151, // 92: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	172, // 93: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	173, // 94: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	174, // 95: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	175, // 96: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	176, // 97: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	177, // 98: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	178, // 99: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	183, // 100: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	184, // 101: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	185, // 102: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	186, // 103: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	188, // 104: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	189, // 105: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	190, // 106: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	193, // 107: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	195, // 108: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	198, // 109: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	187, // 110: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	202, // 111: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	203, // 112: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	204, // 113: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	211, // 114: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	212, // 115: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	208, // 116: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	207, // 117: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	209, // 118: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	153, // 91: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	154, // 92: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	175, // 93: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	176, // 94: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	177, // 95: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	178, // 96: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	179, // 97: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	180, // 98: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	181, // 99: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	186, // 100: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	187, // 101: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	188, // 102: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	189, // 103: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	191, // 104: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	192, // 105: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	193, // 106: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	196, // 107: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	198, // 108: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	201, // 109: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	190, // 110: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	205, // 111: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	206, // 112: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	207, // 113: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	214, // 114: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	215, // 115: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	211, // 116: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	210, // 117: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	212, // 118: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
 	1,   // 119: parley.v1.Send.placement:type_name -> parley.v1.Placement
 	63,  // 120: parley.v1.Found.hits:type_name -> parley.v1.Hit
 	131, // 121: parley.v1.Hit.message:type_name -> parley.v1.Message
@@ -18748,17 +19038,17 @@ var file_parley_proto_depIdxs = []int32{
 	29,  // 169: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
 	107, // 170: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	111, // 171: parley.v1.Reply.people:type_name -> parley.v1.People
-	179, // 172: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	191, // 173: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	194, // 174: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	196, // 175: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	199, // 176: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	205, // 177: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	210, // 178: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	182, // 172: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	194, // 173: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	197, // 174: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	199, // 175: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	202, // 176: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	208, // 177: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	213, // 178: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
 	131, // 179: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	1,   // 180: parley.v1.Message.placement:type_name -> parley.v1.Placement
 	115, // 181: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	149, // 182: parley.v1.Message.files:type_name -> parley.v1.File
+	152, // 182: parley.v1.Message.files:type_name -> parley.v1.File
 	7,   // 183: parley.v1.Event.kind:type_name -> parley.v1.EventKind
 	132, // 184: parley.v1.Push.event:type_name -> parley.v1.Event
 	131, // 185: parley.v1.Push.message:type_name -> parley.v1.Message
@@ -18767,115 +19057,118 @@ var file_parley_proto_depIdxs = []int32{
 	114, // 188: parley.v1.Push.typist:type_name -> parley.v1.Typist
 	8,   // 189: parley.v1.Closing.why:type_name -> parley.v1.Why
 	9,   // 190: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	142, // 191: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	145, // 191: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	125, // 192: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	143, // 193: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	141, // 194: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	146, // 193: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	144, // 194: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
 	138, // 195: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	140, // 196: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	161, // 197: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	181, // 198: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	201, // 199: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	217, // 200: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	139, // 201: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	148, // 202: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	40,  // 203: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	152, // 204: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	126, // 205: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	149, // 206: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	126, // 207: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	149, // 208: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	160, // 209: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	160, // 210: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	160, // 211: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	160, // 212: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	160, // 213: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	160, // 214: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	160, // 215: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	163, // 216: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	149, // 217: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	171, // 218: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	87,  // 219: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	10,  // 220: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	171, // 221: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	180, // 222: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	10,  // 223: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	182, // 224: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	87,  // 225: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	87,  // 226: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	87,  // 227: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	192, // 228: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	11,  // 229: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	160, // 230: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	197, // 231: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	63,  // 232: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	200, // 233: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	87,  // 234: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	87,  // 235: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	206, // 236: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	86,  // 237: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	206, // 238: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	77,  // 239: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	80,  // 240: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	14,  // 241: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	19,  // 242: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	157, // 243: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	12,  // 244: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	46,  // 245: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	136, // 246: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	153, // 247: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	155, // 248: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	144, // 249: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	28,  // 250: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	31,  // 251: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	75,  // 252: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	78,  // 253: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	209, // 254: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	84,  // 255: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	145, // 256: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	27,  // 257: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	21,  // 258: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	164, // 259: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	165, // 260: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	167, // 261: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	169, // 262: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	193, // 263: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	214, // 264: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	216, // 265: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	153, // 266: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	155, // 267: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	14,  // 268: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	20,  // 269: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	158, // 270: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	13,  // 271: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	121, // 272: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	137, // 273: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	154, // 274: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	156, // 275: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	147, // 276: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	29,  // 277: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	32,  // 278: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	76,  // 279: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	126, // 280: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	126, // 281: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	85,  // 282: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	146, // 283: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	126, // 284: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	18,  // 285: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	162, // 286: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	166, // 287: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	168, // 288: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	170, // 289: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	126, // 290: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	215, // 291: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	126, // 292: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	154, // 293: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	156, // 294: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	268, // [268:295] is the sub-list for method output_type
-	241, // [241:268] is the sub-list for method input_type
-	241, // [241:241] is the sub-list for extension type_name
-	241, // [241:241] is the sub-list for extension extendee
-	0,   // [0:241] is the sub-list for field type_name
+	143, // 196: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	164, // 197: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	184, // 198: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	204, // 199: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	220, // 200: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	142, // 201: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	139, // 202: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	151, // 203: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	40,  // 204: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	155, // 205: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	126, // 206: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	152, // 207: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	126, // 208: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	152, // 209: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	163, // 210: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	163, // 211: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	163, // 212: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	163, // 213: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	163, // 214: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	163, // 215: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	163, // 216: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	166, // 217: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	152, // 218: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	174, // 219: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	87,  // 220: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	10,  // 221: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	174, // 222: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	183, // 223: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	10,  // 224: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	185, // 225: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	87,  // 226: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	87,  // 227: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	87,  // 228: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	195, // 229: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	11,  // 230: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	163, // 231: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	200, // 232: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	63,  // 233: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	203, // 234: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	87,  // 235: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	87,  // 236: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	209, // 237: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	86,  // 238: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	209, // 239: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	77,  // 240: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	80,  // 241: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	14,  // 242: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	19,  // 243: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	160, // 244: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	12,  // 245: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	46,  // 246: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	136, // 247: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	156, // 248: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	158, // 249: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	147, // 250: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	28,  // 251: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	31,  // 252: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	75,  // 253: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	78,  // 254: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	212, // 255: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	84,  // 256: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	148, // 257: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	27,  // 258: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	21,  // 259: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	167, // 260: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	168, // 261: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	170, // 262: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	172, // 263: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	140, // 264: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	196, // 265: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	217, // 266: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	219, // 267: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	156, // 268: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	158, // 269: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	14,  // 270: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	20,  // 271: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	161, // 272: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	13,  // 273: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	121, // 274: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	137, // 275: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	157, // 276: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	159, // 277: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	150, // 278: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	29,  // 279: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	32,  // 280: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	76,  // 281: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	126, // 282: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	126, // 283: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	85,  // 284: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	149, // 285: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	126, // 286: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	18,  // 287: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	165, // 288: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	169, // 289: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	171, // 290: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	173, // 291: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	141, // 292: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	126, // 293: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	218, // 294: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	126, // 295: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	157, // 296: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	159, // 297: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	270, // [270:298] is the sub-list for method output_type
+	242, // [242:270] is the sub-list for method input_type
+	242, // [242:242] is the sub-list for extension type_name
+	242, // [242:242] is the sub-list for extension extendee
+	0,   // [0:242] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -18986,7 +19279,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   206,
+			NumMessages:   209,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

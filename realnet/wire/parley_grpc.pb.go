@@ -641,6 +641,7 @@ const (
 	Admin_CheckFiles_FullMethodName     = "/parley.v1.Admin/CheckFiles"
 	Admin_TryBucket_FullMethodName      = "/parley.v1.Admin/TryBucket"
 	Admin_Outside_FullMethodName        = "/parley.v1.Admin/Outside"
+	Admin_RevokeDomain_FullMethodName   = "/parley.v1.Admin/RevokeDomain"
 	Admin_Preview_FullMethodName        = "/parley.v1.Admin/Preview"
 	Admin_ImportSite_FullMethodName     = "/parley.v1.Admin/ImportSite"
 	Admin_ImportMessages_FullMethodName = "/parley.v1.Admin/ImportMessages"
@@ -678,6 +679,8 @@ type AdminClient interface {
 	TryBucket(ctx context.Context, in *TryBucketRequest, opts ...grpc.CallOption) (*TryBucketReply, error)
 	// Outside says what the cluster uses outside its servers, with all that was acknowledged before the call.
 	Outside(ctx context.Context, in *OutsideRequest, opts ...grpc.CallOption) (*OutsideReply, error)
+	// RevokeDomain has the CA deactivate the cluster's account, and revoke its certificates.
+	RevokeDomain(ctx context.Context, in *RevokeDomainRequest, opts ...grpc.CallOption) (*RevokeDomainReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
@@ -855,6 +858,16 @@ func (c *adminClient) Outside(ctx context.Context, in *OutsideRequest, opts ...g
 	return out, nil
 }
 
+func (c *adminClient) RevokeDomain(ctx context.Context, in *RevokeDomainRequest, opts ...grpc.CallOption) (*RevokeDomainReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokeDomainReply)
+	err := c.cc.Invoke(ctx, Admin_RevokeDomain_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Reply)
@@ -947,6 +960,8 @@ type AdminServer interface {
 	TryBucket(context.Context, *TryBucketRequest) (*TryBucketReply, error)
 	// Outside says what the cluster uses outside its servers, with all that was acknowledged before the call.
 	Outside(context.Context, *OutsideRequest) (*OutsideReply, error)
+	// RevokeDomain has the CA deactivate the cluster's account, and revoke its certificates.
+	RevokeDomain(context.Context, *RevokeDomainRequest) (*RevokeDomainReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(context.Context, *PreviewErasure) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
@@ -1007,6 +1022,9 @@ func (UnimplementedAdminServer) TryBucket(context.Context, *TryBucketRequest) (*
 }
 func (UnimplementedAdminServer) Outside(context.Context, *OutsideRequest) (*OutsideReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Outside not implemented")
+}
+func (UnimplementedAdminServer) RevokeDomain(context.Context, *RevokeDomainRequest) (*RevokeDomainReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeDomain not implemented")
 }
 func (UnimplementedAdminServer) Preview(context.Context, *PreviewErasure) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
@@ -1282,6 +1300,24 @@ func _Admin_Outside_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_RevokeDomain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeDomainRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).RevokeDomain(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_RevokeDomain_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).RevokeDomain(ctx, req.(*RevokeDomainRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_Preview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PreviewErasure)
 	if err := dec(in); err != nil {
@@ -1408,6 +1444,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Outside",
 			Handler:    _Admin_Outside_Handler,
+		},
+		{
+			MethodName: "RevokeDomain",
+			Handler:    _Admin_RevokeDomain_Handler,
 		},
 		{
 			MethodName: "Preview",
