@@ -171,7 +171,8 @@ var rooms = []room{
 	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
-	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
+	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
+	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "internal/tier", modules: "github.com/spf13"},
@@ -218,11 +219,11 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "cmd/internal/shell core/chat realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
-		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +
-		"cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
+		"cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
@@ -235,7 +236,7 @@ var rooms = []room{
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
 	{name: "cmd/parleyd", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",
 		modules: "github.com/spf13", tests: inParleyd("servertest") +
-			"cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
+			"filippo.io/age cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 

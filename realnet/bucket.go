@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -100,6 +101,9 @@ func (s *Server) tryBucket(ctx context.Context, url string, write bool) error {
 	if err != nil {
 		return err
 	}
+	if v, can := b.(versionedBucket); can {
+		s.bucket.tried.Store(url, v)
+	}
 	name := "parley-probe-" + rand.Text() // it is also the object's content
 	if _, err := b.List(ctx, name); err != nil || !write {
 		return err
@@ -135,6 +139,15 @@ type bucketWatch struct {
 	changed chan chat.Bucket // has one place, for the latest
 	failed  chan struct{}    // has one place: a job has failed
 	latest  atomic.Pointer[bucketTrial]
+	tried   sync.Map // a versionedBucket for each URL
+}
+
+// versionedBucket is a Bucket that knows whether its last deletion has only hidden the object.
+type versionedBucket interface{ KeepsDeleted() bool }
+
+func (w *bucketWatch) keepsDeleted(b chat.Bucket) bool {
+	v, tried := w.tried.Load(b.Place())
+	return tried && v.(versionedBucket).KeepsDeleted()
 }
 
 type bucketTrial struct {

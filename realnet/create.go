@@ -143,7 +143,10 @@ func removeDraftsCopies(dir string) error {
 	return os.RemoveAll(datadir.FilesPath(dir))
 }
 
-// mustBeEmpty allows what a file system has in its root, the key of a join that did not finish, and an empty folder of files.
+// bucketKeyName is the file in which operators put the key for buckets, often before they make the server.
+const bucketKeyName = "bucket-credentials"
+
+// mustBeEmpty allows what a file system has in its root, the key for buckets or of a join that did not finish, and an empty folder of files.
 func mustBeEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -154,7 +157,7 @@ func mustBeEmpty(dir string) error {
 			if err := mustHaveNoFiles(datadir.FilesPath(dir)); err != nil {
 				return err
 			}
-		} else if e.Name() != datadir.LostAndFound && !strings.HasPrefix(e.Name(), joinKeyName) {
+		} else if e.Name() != datadir.LostAndFound && e.Name() != bucketKeyName && !strings.HasPrefix(e.Name(), joinKeyName) {
 			return fmt.Errorf("%s: %w: %s", dir, ErrExists, e.Name())
 		}
 	}

@@ -75,6 +75,9 @@ type ServerConfig struct {
 	// Long pauses are always logged. With TracePauses, those that follow another also leave an execution trace of the whole process
 	// in Dir/pauses. With RecordPauses, all do.
 	TracePauses, RecordPauses bool
+
+	// LeftoverBackups describes the backups in folders that the server no longer uses, for its status. It must not wait, and may be nil.
+	LeftoverBackups func() []string
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before

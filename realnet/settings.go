@@ -18,13 +18,16 @@ func (s *Server) noteSettings() {
 	if s.machine.Settings() == (chat.Settings{}) {
 		return
 	}
-	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName()}); now != *s.texts.Load() {
+	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(), s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
 }
 
-// textSettings are the settings contact and team-name.
-type textSettings struct{ contact, teamName string }
+// BackupRecipient is chat.State.BackupRecipient, as far as this server has applied the log.
+func (s *Server) BackupRecipient() string { return s.texts.Load().backupRecipient }
+
+// textSettings are the settings contact, team-name and backup-recipient.
+type textSettings struct{ contact, teamName, backupRecipient string }
 
 // Settings are the cluster's, as far as this server has applied the log.
 func (s *Server) Settings() chat.Settings { return *s.settings.Load() }

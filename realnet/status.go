@@ -39,6 +39,9 @@ func (l *loop) status() *wire.StatusReply {
 	if l.cfg.Backups != nil {
 		reply.Backups = l.cfg.Backups()
 	}
+	if l.cfg.LeftoverBackups != nil {
+		reply.LeftoverBackups = l.cfg.LeftoverBackups()
+	}
 	reply.WarningTopics, reply.Warnings = l.warnings.list()
 	describeWebPush(reply, &st.WebPush)
 	if st.Mending == "" {
@@ -48,6 +51,7 @@ func (l *loop) status() *wire.StatusReply {
 	st.Files.BucketError = l.bucket.problem(st.Files.Bucket, st.Files.BucketError)
 	reply.Files = wire.EncodeFileStatus(&st.Files)
 	l.files.describeDisk(reply, l.machine.Settings().ClusterFileQuota)
+	reply.Files.BucketKeepsDeleted = l.bucket.keepsDeleted(st.Files.Bucket)
 	st.Erasure.Files += l.files.store.HeldBack()
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()

@@ -35,6 +35,7 @@ import (
 type seaweed struct {
 	t        *testing.T
 	dir, url string
+	master   string
 	*proctest.Process
 }
 
@@ -68,13 +69,18 @@ func newSeaweed(t *testing.T) *seaweed {
 		_, err := s.open("").List(t.Context(), "")
 		return err == nil || strings.Contains(err.Error(), "no such bucket")
 	})
-	create := s.command("shell", "-master=127.0.0.1:"+ports[2]+"."+ports[3])
-	create.Stdin = strings.NewReader("s3.bucket.create -name chat\n")
-	proctest.Output(t, create)
+	s.master = "127.0.0.1:" + ports[2] + "." + ports[3]
+	s.shell("s3.bucket.create -name chat")
 	for _, name := range []string{"ready", "also/in/folders"} { // version 4.18 takes 13 s for the second, nearly as long as a request may hang
 		realnettest.Until(t, "SeaweedFS to store", func() bool { return s.open("").Put(t.Context(), name, 1, strings.NewReader("x")) == nil })
 	}
 	return s
+}
+
+func (s *seaweed) shell(line string) {
+	cmd := s.command("shell", "-master="+s.master)
+	cmd.Stdin = strings.NewReader(line + "\n")
+	proctest.Output(s.t, cmd)
 }
 
 func (s *seaweed) command(args ...string) *exec.Cmd {

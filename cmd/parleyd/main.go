@@ -104,6 +104,7 @@ func newVersion(io cli.Stdio) *cobra.Command {
 func findsData(root *cobra.Command) {
 	finders := map[string]func() (string, error){
 		"backup create":   cli.FindBackupSource,
+		"backup delete":   cli.FindServer,
 		"backup schedule": cli.FindServer,
 		"health":          cli.FindServer,
 		"log inspect":     cli.FindServer,

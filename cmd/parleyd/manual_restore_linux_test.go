@@ -31,7 +31,6 @@ var (
 	restoreSection = regexp.MustCompile(`(?s)\n## Restoring\n(.*?)\n#`)
 	stepNumber     = regexp.MustCompile(`\n\d+\. `)
 	stepBlock      = regexp.MustCompile("(?s)```\\w*\n(.*?)\n *```")
-	shellVariable  = regexp.MustCompile(`^\w+=\S+$`)
 
 	errBeforeSignOuts = errors.New("the page confirms while devices that were signed out would be notified")
 	errBeforeDNS      = errors.New("the page confirms before the step for the DNS records")
@@ -86,7 +85,6 @@ type restorer struct {
 	*servers
 	bin, home string
 	backups   string // the old server's --backups
-	variables string // the shell's assignments so far
 	printed   string // by the page's commands so far
 }
 
@@ -110,6 +108,9 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.serve(oldMachine, "--backups", backups)
 	r.await(oldMachine, "parleyd status", "the last good backup of n1")
 	r.machine()
+	if err := os.Mkdir(r.dirs[restoredMachine], 0o700); err != nil { // as the package does
+		t.Fatal(err)
+	}
 	return r
 }
 
@@ -160,7 +161,7 @@ func (r *restorer) follow(steps []string) error {
 func (r *restorer) followLine(machine int, line string) error {
 	files, _ := filepath.Glob(filepath.Join(r.backups, "*.backup")) // none in a bucket
 	filled := strings.NewReplacer(
-		cli.ServiceData, r.dirs[machine], "/var/tmp", r.home, "-o parley ", "", "HOST:2056", r.addresses[machine],
+		cli.ServiceData, r.dirs[machine], "-o parley ", "", "HOST:2056", r.addresses[machine],
 		" FILE", " "+strings.Join(files, " "), "URL", r.backups, "BACKUP", r.lastPrinted(`http://\S+\.backup`),
 		"confirm-restore", "confirm-restore --yes", "cy --erase", "cy --erase --confirm cy",
 		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q", r.addresses[machine], r.lastPrinted(`parleyd://\S+`)),
@@ -173,10 +174,7 @@ func (r *restorer) followLine(machine int, line string) error {
 	case line == "sudo systemctl enable --now parleyd":
 		r.serve(machine)
 		return nil
-	case shellVariable.MatchString(line):
-		r.variables += filled + "\n"
-		return nil
-	case strings.HasSuffix(line, "backup verify URL"): // it lists the backups
+	case strings.Contains(line, "backup verify URL"): // it lists the backups
 		wantCode = cli.ExitUsage
 	case strings.HasSuffix(line, "confirm-restore"):
 		if status := r.await(machine, "parleyd status --json", `"unconfirmed":true`); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
@@ -214,7 +212,7 @@ func (r *restorer) serve(machine int, flags ...string) {
 
 func (r *restorer) shell(machine int, script string) (output string, code int) {
 	const sudo = `sudo() { if [ "$1 $2" = "-u parley" ]; then shift 2; fi; "$@"; }` + "\n"
-	cmd := exec.CommandContext(patient(r.t), "bash", "-ec", sudo+r.variables+script)
+	cmd := exec.CommandContext(patient(r.t), "bash", "-ec", sudo+script)
 	cmd.Dir = r.home
 	cmd.Env = []string{"PATH=" + r.bin + ":" + os.Getenv("PATH"), "HOME=" + r.home, "PARLEYD_TEST=1", cli.DataVariable + "=" + r.dirs[machine]}
 	out, _ := cmd.CombinedOutput() // the code says it

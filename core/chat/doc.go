@@ -30,6 +30,7 @@
 // part that it governs.
 //
 //	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go daily.go
+//	backup_recipient.go
 //
 // Accounts: names, devices, leases, profiles and blocks. They may use feeds, and rooms for #general and for what a guest sees.
 // A deletion reaches all other parts through the tables.

@@ -124,7 +124,7 @@ func (s *State) DescribeSettings() []Setting {
 		}
 		list = append(list, d)
 	}
-	return slices.Concat(s.settings.Describe(), []Setting{contactSetting.describe(s), teamNameSetting.describe(s)}, s.webPush.describe(), list)
+	return slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s), teamNameSetting.describe(s)}, s.webPush.describe(), list)
 }
 
 // LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a login

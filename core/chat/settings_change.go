@@ -21,6 +21,9 @@ func (c Set) info() Info {
 	if t := textSettingNamed(c.Name); t != nil {
 		info.Level = t.level
 	}
+	if c.Name == backupRecipientName {
+		info.Level = Upkeep
+	}
 	return info
 }
 
@@ -30,6 +33,8 @@ func (c Set) Check() (err error) {
 		_, err = l.parse(c.Value)
 	} else if t := textSettingNamed(c.Name); t != nil {
 		err = t.check(c.Value)
+	} else if c.Name == backupRecipientName {
+		err = checkBackupRecipient(c.Value)
 	} else if isPushSetting(c.Name) {
 		_, err = WebPush{}.with(c.Name, c.Value)
 	} else {
@@ -49,6 +54,10 @@ func (c Set) appendTo(b []byte) []byte { return appendText(appendText(b, c.Name)
 func (Set) decode(r *reader) Command { return Set{Name: r.text(), Value: r.text()} }
 
 func (c Set) apply(s *State, x execution) {
+	if c.Name == backupRecipientName {
+		x.out.Result.Code = s.setBackupRecipient(x, c.Value)
+		return
+	}
 	if isPushSetting(c.Name) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return

@@ -37,11 +37,13 @@ type State struct {
 	longestBody int      // see LongestBody; 0: MaxBody was never lowered
 	teamName    string   // see TeamName
 
-	contact string        // see Contact
-	resets  []*resetLink  // by account
-	ended   []endedDevice // by key, and so by time
-	domain  *Domain       // nil: none
-	files   files
+	contact string // see Contact
+
+	backupRecipient string        // see BackupRecipient
+	resets          []*resetLink  // by account
+	ended           []endedDevice // by key, and so by time
+	domain          *Domain       // nil: none
+	files           files
 
 	webPush     WebPush
 	subscribers []*account // those who have a subscription, by uid

@@ -27,6 +27,7 @@ var tables = []*table{
 	programState, postState, importedAccountState, importedState, openThreadState,
 	choiceState, roomOptionState, quietDaysState, teamNameState,
 	calendarState,
+	backupRecipientState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -29,5 +29,7 @@
 //
 // Each file is checked by its own SHA-256, so damage to one costs neither the others nor the rows.
 //
+// An encrypted backup is such a file inside a file of age. Read takes what age.DecryptReaderAt returns for it.
+//
 // A backup is written as a stream and read where it lies. Only the list of files is kept in memory.
 package backup

@@ -11,10 +11,11 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
+	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/internal/place"
 	"parley/core/chat"
-	"parley/realnet/backup"
 )
 
 // Scheduled backups have their files in one folder beside them. A file stays as long as any NAME.backup there lists it, whichever
@@ -41,8 +42,12 @@ type Folder struct {
 	Place place.Place
 	Owner string // begins the names of this server's backups
 
-	Fits    func(size int64) bool // nil: every file does
-	Recheck func(chat.File) bool  // chooses copies that Add hashes again; nil: none
+	Fits    func(size int64) bool         // reports whether there is room for so many more bytes now; nil: there always is
+	Recheck func([]chat.File) []chat.File // chooses the copies that Add and Lacking read; nil: none
+	Removed func(note string) bool        // reports whether the server that wrote a claim or a notice has left for good; may be nil
+
+	Recipients *backupcrypt.Recipients // for whom Add encrypts; nil: it does not
+	Manifest   Manifest                // of the encrypted backup that Add publishes, without recipients and files
 }
 
 // nameOf is where a file is in a folder of files. Servers have the same layout.
@@ -61,7 +66,10 @@ func InFolder(name string, p place.Place, folder string) Source {
 // files that it could not copy.
 func (d Folder) Add(ctx context.Context, name string, files []chat.File, from Sources, publish func() error) ([]Missing, error) {
 	keys := keySet{}
-	keys.add(files)
+	for _, f := range files {
+		c := d.copyOf(f)
+		keys[c.Key()] = true
+	}
 	claim := name + claimSuffix
 	if err := d.writeNote(ctx, claim, keys); err != nil {
 		return nil, err
@@ -78,7 +86,7 @@ func (d Folder) Add(ctx context.Context, name string, files []chat.File, from So
 	if err != nil {
 		return nil, err
 	}
-	missing, err := d.fill(ctx, files, from)
+	missing, err := d.fill(ctx, name, files, from)
 	if err != nil {
 		return nil, err // the claim stays, so the next attempt need not copy everything again
 	}
@@ -89,41 +97,86 @@ func (d Folder) Add(ctx context.Context, name string, files []chat.File, from So
 	return missing, nil
 }
 
-// fill is step 3 of Add.
-func (d Folder) fill(ctx context.Context, files []chat.File, from Sources) ([]Missing, error) {
+// fill is step 3 of Add. For an encrypted backup it ends with the manifest.
+func (d Folder) fill(ctx context.Context, name string, files []chat.File, from Sources) ([]Missing, error) {
 	have, err := d.list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var wanted, old []chat.File
-	for _, f := range files {
-		if !have.has(f) {
-			wanted = append(wanted, f)
-		} else if d.Recheck != nil && d.Recheck(f) {
-			old = append(old, f)
-		}
-	}
-	decayed, err := Copy(ctx, "checking earlier copies", old, Sources{InFolder("", d.Place, FolderName)}, Discard)
+	known, err := d.readCRCs(ctx, have)
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range decayed {
-		wanted = append(wanted, m.File)
+	var old []chat.File
+	for _, f := range files {
+		if c := d.copyOf(f); have.has(c) {
+			old = append(old, c)
+		}
+	}
+	decayed, err := d.recheck(ctx, old, have, known)
+	if err != nil {
+		return nil, err
+	}
+	wanted := slices.DeleteFunc(slices.Clone(files), func(f chat.File) bool {
+		c := d.copyOf(f)
+		return have.has(c) && !decayed[c.Key()]
+	})
+	if d.Recipients != nil { // an unencrypted backup may have the last copy
+		from = append(slices.Clip(from), InFolder(FolderName, d.Place, FolderName))
+	}
+	missing, err := d.copyWhatFits(ctx, wanted, from, known)
+	if err == nil && d.Recipients != nil {
+		err = d.writeManifest(ctx, name, files, known)
+	}
+	return missing, err
+}
+
+func (d Folder) copyWhatFits(ctx context.Context, wanted []chat.File, from Sources, known *crcTable) ([]Missing, error) {
+	var mu sync.Mutex
+	var large []Missing
+	fits := func(f chat.File, before int64) bool {
+		if d.Fits == nil || d.Fits(before+f.Size) {
+			return true
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		large = append(large, Missing{f, "the disk of the backups has no room for it"})
+		return false
 	}
 	var fitting []chat.File
-	var large []Missing
 	var total int64
 	for _, f := range wanted {
-		if d.Fits == nil || d.Fits(total+f.Size) {
+		if fits(f, total) {
 			fitting, total = append(fitting, f), total+f.Size
-		} else {
-			large = append(large, Missing{f, "the disk of the backups has no room for it"})
 		}
 	}
 	missing, err := Copy(ctx, "copying the files", fitting, from, func(ctx context.Context, f chat.File, r io.Reader) error {
-		return d.Place.Put(ctx, nameOf(FolderName, f.Key()), f.Size, r)
+		if !fits(f, 0) { // others have written to the disk meanwhile
+			return nil
+		}
+		return d.put(ctx, f, r, known)
 	})
 	return sorted(append(missing, large...)), err
+}
+
+// recheck reads the copies that Recheck chooses, and returns those that it cannot show to be good.
+func (d Folder) recheck(ctx context.Context, copies []chat.File, have listing, known *crcTable) (keySet, error) {
+	if d.Recheck == nil {
+		return nil, nil
+	}
+	bad, plain := keySet{}, []chat.File(nil)
+	for _, c := range d.Recheck(copies) {
+		if key := c.Key(); !have.encrypted[key] {
+			plain = append(plain, c)
+		} else if !d.matches(ctx, have.name(key), known.of[key]) {
+			bad[key] = true
+		}
+	}
+	decayed, err := Copy(ctx, "checking earlier copies", plain, Sources{InFolder("", d.Place, FolderName)}, Discard)
+	for _, m := range decayed {
+		bad[m.Key()] = true
+	}
+	return bad, err
 }
 
 // Sweep removes the files that no backup names, and what crashes have left. The server must not be in Add.
@@ -139,6 +192,8 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	for key := range have.sizes {
 		doomed[key] = true
 	}
+	var unsure error // why encrypted copies stay that may not be needed
+	defer func() { err = errors.Join(err, unsure) }()
 	spare := func() error {
 		err := d.readNotes(ctx, claimSuffix, func(_ string, key chat.FileKey) error {
 			delete(doomed, key)
@@ -148,7 +203,14 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		return d.spareListed(ctx, doomed, read)
+		unread, err := d.spareListed(ctx, doomed, have, read)
+		for key := range doomed {
+			if unread != "" && have.encrypted[key] {
+				delete(doomed, key)
+				unsure = fmt.Errorf("%s may need them: %w. Put its manifest there, or delete it", unread, ErrNoManifest)
+			}
+		}
+		return err
 	}
 	if err := spare(); err != nil || len(doomed)+len(have.drafts) == 0 {
 		return err
@@ -163,7 +225,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	}
 	names := slices.Concat(slices.Collect(maps.Values(have.drafts))...)
 	for key := range doomed {
-		names = append(names, nameOf(FolderName, key))
+		names = append(names, have.name(key))
 	}
 	for _, name := range names {
 		if err := errors.Join(ctx.Err(), d.Place.Remove(ctx, name)); err != nil {
@@ -174,11 +236,13 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 }
 
 // spareListed takes the files that a backup lists out of doomed. It leaves out the backups in read, and adds those that it reads.
-func (d Folder) spareListed(ctx context.Context, doomed keySet, read map[place.Entry]bool) error {
+// unread names an encrypted backup whose list is not known, if there is one.
+func (d Folder) spareListed(ctx context.Context, doomed keySet, have listing, read map[place.Entry]bool) (unread string, err error) {
+	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
 		entries, err := d.Place.List(ctx, "")
 		if err != nil {
-			return err
+			return "", err
 		}
 		again = false
 		for _, e := range entries {
@@ -186,46 +250,109 @@ func (d Folder) spareListed(ctx context.Context, doomed keySet, read map[place.E
 				continue
 			}
 			files, err := d.listOf(ctx, e.Name)
-			if gone := errors.Is(err, fs.ErrNotExist); err != nil && !gone {
-				return fmt.Errorf("find the files that %s needs: %w", e.Name, err)
-			} else if gone {
+			switch read[e] = true; {
+			case errors.Is(err, fs.ErrNotExist):
 				again = true // it may have a new name
+			case errors.Is(err, ErrNoManifest):
+				unread = e.Name
+			case err != nil:
+				return "", fmt.Errorf("find the files that %s needs: %w", e.Name, err)
 			}
-			read[e] = true
 			for _, f := range files {
-				delete(doomed, f.Key())
+				if delete(doomed, f.Key()); !have.has(f) {
+					lacking[f.ID] = true
+				}
+			}
+		}
+	}
+	// A copy from before the recipients changed may be the only one.
+	maps.DeleteFunc(doomed, func(key chat.FileKey, _ bool) bool { return lacking[key.ID] })
+	return unread, nil
+}
+
+// Shortfall is what a folder lacks of one backup's files. Those that were lost before the backup do not count.
+type Shortfall struct {
+	Files, Bytes int64
+	Example      string // what is wrong with one of them
+}
+
+// Lacking returns the shortfall of each backup that has one. It compares all sizes, and reads the copies that Recheck chooses.
+func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortfall, error) {
+	have, err := d.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	damaged, err := d.findDamaged(ctx, names, have)
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]Shortfall{}
+	return found, d.eachNeeded(ctx, names, func(name string, c chat.File) {
+		if have.has(c) && !damaged[c.Key()] {
+			return
+		}
+		s := Shortfall{found[name].Files + 1, found[name].Bytes + c.Size, fmt.Sprintf("file %d is missing", c.ID)}
+		if _, there := have.sizes[c.Key()]; there {
+			s.Example = have.name(c.Key()) + " is damaged or cannot be read"
+		}
+		found[name] = s
+	})
+}
+
+// findDamaged is recheck for the copies of some backups. It reads each once, and leaves out those without a checksum.
+func (d Folder) findDamaged(ctx context.Context, names []string, have listing) (keySet, error) {
+	if d.Recheck == nil {
+		return nil, nil
+	}
+	known, err := d.readCRCs(ctx, have)
+	if err != nil {
+		return nil, err
+	}
+	copies := map[chat.FileKey]chat.File{}
+	if err := d.eachNeeded(ctx, names, func(_ string, c chat.File) {
+		if key := c.Key(); have.has(c) && (!have.encrypted[key] || known.of[key] != nil) {
+			copies[key] = c
+		}
+	}); err != nil {
+		return nil, err
+	}
+	return d.recheck(ctx, slices.Collect(maps.Values(copies)), have, known)
+}
+
+// eachNeeded visits the copies that some backups need. A backup that has just been pruned needs none.
+func (d Folder) eachNeeded(ctx context.Context, names []string, visit func(name string, c chat.File)) error {
+	for _, name := range names {
+		copies, err := d.listOf(ctx, name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("find the files that %s needs: %w", name, err)
+		}
+		for _, c := range copies {
+			if c.State != chat.FileLost {
+				visit(name, c)
 			}
 		}
 	}
 	return nil
 }
 
-func (d Folder) listOf(ctx context.Context, name string) ([]chat.File, error) {
-	r, err := d.Place.Get(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	return backup.ReadFileList(r)
-}
-
-// Lacking gives the files that a backup lists and the folder does not have, other than those that were lost already. It hashes nothing.
-func (d Folder) Lacking(ctx context.Context, name string) ([]chat.File, error) {
-	files, err := d.listOf(ctx, name)
-	if err != nil || len(files) == 0 {
-		return nil, err
-	}
-	have, err := d.list(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(files, func(f chat.File) bool { return f.State == chat.FileLost || have.has(f) }), nil
+// HasFiles reports whether the folder is known to hold a copy of any file.
+func (d Folder) HasFiles(ctx context.Context) bool {
+	have, _ := d.list(ctx)
+	return len(have.sizes) > 0
 }
 
 // listing is what the folder holds. Names that are no keys are somebody else's, and are left out.
 type listing struct {
-	sizes  map[chat.FileKey]int64
-	drafts map[chat.FileKey][]string // the names of unfinished copies
+	sizes     map[chat.FileKey]int64
+	encrypted keySet
+	drafts    map[chat.FileKey][]string // the names of unfinished copies
+}
+
+func (l listing) name(key chat.FileKey) string {
+	if l.encrypted[key] {
+		return nameOf(FolderName, key) + encryptedSuffix
+	}
+	return nameOf(FolderName, key)
 }
 
 func (l listing) has(f chat.File) bool {
@@ -234,7 +361,7 @@ func (l listing) has(f chat.File) bool {
 }
 
 func (d Folder) list(ctx context.Context) (listing, error) {
-	l := listing{map[chat.FileKey]int64{}, map[chat.FileKey][]string{}}
+	l := listing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
 	parts, err := d.Place.List(ctx, FolderName)
 	if err != nil {
 		return l, err
@@ -250,12 +377,15 @@ func (d Folder) list(ctx context.Context) (listing, error) {
 		}
 		for _, e := range entries {
 			whole := path.Join(folder, e.Name)
+			bare, encrypted := strings.CutSuffix(whole, encryptedSuffix)
 			if name, is := place.Draft(e.Name); is {
-				if key, ok := chat.ParseFileKey(name); ok {
+				if key, ok := chat.ParseFileKey(strings.TrimSuffix(name, encryptedSuffix)); ok {
 					l.drafts[key] = append(l.drafts[key], whole)
 				}
-			} else if key, ok := chat.ParseFileKey(e.Name); ok && whole == nameOf(FolderName, key) {
-				l.sizes[key] = e.Size
+			} else if key, ok := chat.ParseFileKey(path.Base(bare)); ok && bare == nameOf(FolderName, key) {
+				if l.sizes[key] = e.Size; encrypted {
+					l.encrypted[key] = true
+				}
 			}
 		}
 	}
@@ -264,10 +394,13 @@ func (d Folder) list(ctx context.Context) (listing, error) {
 
 type keySet map[chat.FileKey]bool
 
-func (s keySet) add(files []chat.File) {
-	for _, f := range files {
-		s[f.Key()] = true
+func (d Folder) readAll(ctx context.Context, name string) ([]byte, error) {
+	r, err := d.Place.Get(ctx, name)
+	if err != nil {
+		return nil, err
 	}
+	defer r.Close()
+	return io.ReadAll(r)
 }
 
 // writeNote writes a claim or a notice: one key on each line.
@@ -290,14 +423,10 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 			continue
 		}
 		note := path.Join(notesFolder, e.Name)
-		r, err := d.Place.Get(ctx, note)
+		text, err := d.readAll(ctx, note)
 		if errors.Is(err, fs.ErrNotExist) { // its work is done
 			continue
 		} else if err != nil {
-			return err
-		}
-		text, err := io.ReadAll(r)
-		if err = errors.Join(err, r.Close()); err != nil {
 			return err
 		}
 		for line := range strings.FieldsSeq(string(text)) {
@@ -311,11 +440,11 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 	return nil
 }
 
-// clearNotes removes what this server's earlier runs have left, but for keep.
+// clearNotes removes what this server's earlier runs and removed servers have left, but for keep.
 func (d Folder) clearNotes(ctx context.Context, keep string) error {
 	entries, err := d.Place.List(ctx, notesFolder)
 	for _, e := range entries {
-		if strings.HasPrefix(strings.TrimPrefix(e.Name, "."), d.Owner) && e.Name != keep {
+		if name := strings.TrimPrefix(e.Name, "."); strings.HasPrefix(name, d.Owner) && e.Name != keep || d.Removed != nil && d.Removed(name) {
 			err = errors.Join(err, d.Place.Remove(ctx, path.Join(notesFolder, e.Name)))
 		}
 	}

@@ -104,6 +104,13 @@ func backUp(d Folder, name string, from Sources, ids ...chat.FileID) ([]Missing,
 	if _, err := b.WriteWithFiles(&text, nil); err != nil {
 		return nil, err
 	}
+	if plain := text.String(); d.Recipients != nil {
+		text.Reset()
+		r, _ := d.Recipients.EncryptReader(strings.NewReader(plain))
+		if _, err := io.Copy(io.MultiWriter(&text, &d.Manifest), r); err != nil {
+			return nil, err
+		}
+	}
 	name = d.Owner + name + ".backup"
 	return d.Add(context.Background(), name, b.Files, from, func() error { return d.Place.Put(context.Background(), name, int64(text.Len()), &text) })
 }
@@ -262,11 +269,11 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 // A copy that has decayed or vanished is made again. One without room is reported, and the backup is made without it.
 func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	m := newMemory()
-	a := Folder{Place: m, Owner: "a-", Recheck: func(f chat.File) bool { return f.ID == 1 }}
+	a := Folder{Place: m, Owner: "a-", Recheck: func(files []chat.File) []chat.File { return files }}
 	mustBackUp(t, a, "1", 1, 2)
 	m.files[nameOf(FolderName, filesOf(1)[0].Key())][0]++
 	delete(m.files, nameOf(FolderName, filesOf(2)[0].Key()))
-	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil || !slices.Equal(lacking, filesOf(2)) {
+	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil || lacking["a-1.backup"] != (Shortfall{2, Bytes(filesOf(1, 2)), "file 2 is missing"}) {
 		t.Errorf("lacking: %v %v", lacking, err)
 	}
 	mustBackUp(t, a, "2", 1, 2)

@@ -1,6 +1,7 @@
 package backupfiles
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -31,7 +32,7 @@ type Sources []Source
 func InBackup(name string, b *backup.Backup) Source {
 	return Source{name, func(_ context.Context, f chat.File) (io.ReadCloser, error) {
 		r, err := b.OpenFile(f)
-		return io.NopCloser(r), err
+		return io.NopCloser(bufio.NewReaderSize(r, int(min(f.Size, 1<<20)))), err // age decrypts whole chunks for each read
 	}}
 }
 

@@ -9,10 +9,12 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -30,6 +32,8 @@ type Bucket struct {
 	pause       time.Duration // before the second attempt at a request
 	filePart    int64         // bytes in one request, from a source that can be read twice
 	streamPart  int64         // the same from other sources. They are kept in memory
+
+	keepsDeleted atomic.Bool
 
 	mu     sync.Mutex
 	keys   keys        // the latest that were read
@@ -64,13 +68,14 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 		if err != nil {
 			return nil, k, err
 		}
-		client.SetS3EnableDualstack(false) // it would ask another host than the URL names
+		b.at.keepHost(client)
 		b.client, b.keys = client, k
 	}
 	return b.client, k, nil
 }
 
-const attempts = 3
+// A request is tried so often. A service that says that it is busy gets about ten seconds in all.
+const attempts, attemptsIfBusy = 3, 6
 
 // request calls do, and again after a failure that may pass.
 func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error {
@@ -86,11 +91,15 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 			return ctx.Err()
 		}
 		f := b.explain(err, k)
-		if !f.passing || attempt == attempts {
+		most, pause := attempts, b.pause*time.Duration(attempt*attempt)
+		if f.busy {
+			most, pause = attemptsIfBusy, b.pause<<attempt+rand.N(b.pause<<attempt+1) // servers must not come back together
+		}
+		if !f.passing || attempt >= most {
 			return f
 		}
 		select {
-		case <-time.After(b.pause * time.Duration(attempt*attempt)):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -146,6 +155,9 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 	}
 	return b.wrap("delete from", err)
 }
+
+// KeepsDeleted reports whether the last Remove has only hidden its object, because the bucket keeps versions.
+func (b *Bucket) KeepsDeleted() bool { return b.keepsDeleted.Load() }
 
 // confirmMissing turns "no such key" into fs.ErrNotExist if a listing agrees. The library reports any 404 in these words,
 // also that of a proxy which has lost its route, and a file that is missing may be declared lost.

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -38,6 +37,9 @@ const (
 	tokenName  = "AWS_SESSION_TOKEN"
 	fileName   = "AWS_SHARED_CREDENTIALS_FILE"
 )
+
+// InEnvironment reports whether the environment has credentials, or names their file.
+func InEnvironment() bool { return os.Getenv(idName)+os.Getenv(secretName)+os.Getenv(fileName) != "" }
 
 type keys struct{ id, secret, token string }
 
@@ -86,9 +88,7 @@ func readText(file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := textio.NewReader(bytes.NewReader(data)).All()
-	// Keys are ASCII, so UTF-16 without a byte-order mark differs only by zeros.
-	return strings.NewReplacer("\x00", "", "\ufeff", "", "\r", "\n").Replace(text), err
+	return textio.ASCII(data)
 }
 
 // parseCredentials reads NAME=VALUE lines, as shells, systemd and the AWS tools have them. The section [BUCKET] is for that

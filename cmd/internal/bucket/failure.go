@@ -20,6 +20,7 @@ type failure struct {
 	text    string
 	code    string // S3's, if the service gave one
 	passing bool   // another attempt may succeed
+	busy    bool   // the service asks for another attempt, after a longer pause
 }
 
 func (f *failure) Error() string { return f.text }
@@ -37,6 +38,7 @@ var remedies = map[string]string{
 	"AuthorizationHeaderMalformed": "the region is wrong: give it in the URL, as ?region=REGION",
 	"InvalidRegion":                "the region is wrong: give it in the URL, as ?region=REGION",
 	"PermanentRedirect":            "the bucket is at another host or in another region: correct the URL",
+	"InvalidObjectState":           "the object was moved to an archive: bring it back at the service, and end the lifecycle rule that moves objects",
 	"BadDigest":                    "the bytes were changed on their way",
 	"XAmzContentSHA256Mismatch":    "the bytes were changed on their way",
 }
@@ -59,12 +61,38 @@ func (b *Bucket) explain(err error, k keys) *failure {
 	case errors.Is(err, io.ErrUnexpectedEOF) || strings.HasPrefix(err.Error(), "Connection closed by foreign host"):
 		return &failure{text: "it has closed the connection", passing: true}
 	}
-	return &failure{text: printable(k.hide(err.Error())), passing: !untrusted}
+	return &failure{text: printable(k.hide(err.Error())) + networkRemedy(err), passing: !untrusted}
+}
+
+// networkRemedy says what to do about a request that has not reached the service.
+func networkRemedy(err error) string {
+	op, _ := errors.AsType[*net.OpError](err)
+	switch {
+	case op != nil && op.Op == "proxyconnect":
+		return ": check the proxy in HTTPS_PROXY or HTTP_PROXY"
+	case errors.As(err, new(*net.DNSError)):
+		return ": check the host in the URL, and this machine's DNS"
+	case op != nil && op.Op == "dial":
+		return ": check the host and the port in the URL, that the service runs, and that no firewall is in the way"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return ": check the host in the URL and this machine's clock, or name the root of a private authority in SSL_CERT_FILE"
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return ": check the port in the URL"
+	}
+	return ""
+}
+
+// AboutCredentials reports whether other credentials may end a failure. It takes the text, because servers pass on only that.
+func AboutCredentials(problem string) bool {
+	return strings.Contains(problem, "AWS_") || strings.Contains(problem, "credentials") || strings.Contains(problem, "(AccessDenied)")
 }
 
 func explainRefusal(r minio.ErrorResponse, k keys) *failure {
 	f := &failure{code: r.Code}
-	f.passing = r.StatusCode >= 500 || r.StatusCode == http.StatusTooManyRequests || r.Code == "RequestTimeout" || r.Code == "BadDigest"
+	// These codes can come inside a "200 OK", at the end of an upload in parts.
+	f.busy = r.Code == "InternalError" || r.Code == "SlowDown" || r.Code == "ServiceUnavailable" || r.Code == "OperationAborted" ||
+		r.StatusCode == http.StatusTooManyRequests
+	f.passing = f.busy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
 	switch remedy := remedies[r.Code]; {
 	case remedy != "":
 		f.text = fmt.Sprintf("%s (%s)", remedy, r.Code)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
@@ -26,6 +27,7 @@ var (
 	scheme     = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+]+://`)
 	regionName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 	folderName = regexp.MustCompile(`^[A-Za-z0-9_.=-]+$`)
+	regionHost = regexp.MustCompile(`^s3\.(?:dualstack\.)?([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$`)
 	amazonHost = regexp.MustCompile(`^.+\.s3([.-][a-z0-9.-]+)?\.amazonaws\.com$`) // with the bucket in front
 )
 
@@ -102,6 +104,15 @@ func (l Location) check(hostname string) error {
 		}
 	}
 	return nil
+}
+
+// keepHost makes a client ask the host that the URL names. At Amazon the library takes one from its own table of regions instead,
+// and that of us-east-1 for a region that is newer than the table.
+func (l Location) keepHost(client *minio.Core) {
+	client.SetS3EnableDualstack(strings.Contains(l.host, ".dualstack."))
+	if parts := regionHost.FindStringSubmatch(l.host); parts != nil && (l.region == "" || l.region == parts[1]) && !strings.Contains(l.bucket, ".") {
+		client.SetS3TransferAccelerate(l.host) // it only sets the host, but refuses names with dots
+	}
 }
 
 // String gives the URL in its one spelling.

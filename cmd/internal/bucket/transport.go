@@ -12,7 +12,7 @@ import (
 
 // newTransport speaks HTTP/1.1, where a connection carries one request. So a connection that stands still is a request that hangs.
 func (b *Bucket) newTransport() http.RoundTripper {
-	return listingCheck{&http.Transport{
+	return listingCheck{deletionCheck{b, &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := (&net.Dialer{Timeout: b.patience}).DialContext(ctx, network, address)
@@ -24,7 +24,22 @@ func (b *Bucket) newTransport() http.RoundTripper {
 		MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:     b.patience / 2,
 		DisableCompression:  true,
-	}}
+	}}}
+}
+
+// deletionCheck notes whether a deletion leaves a marker. The library does not pass that on.
+type deletionCheck struct {
+	bucket *Bucket
+	http.RoundTripper
+}
+
+func (t deletionCheck) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(r)
+	if err == nil && r.Method == http.MethodDelete && response.StatusCode < 300 && !r.URL.Query().Has("uploadId") {
+		// While versioning is suspended, a marker with the version "null" replaces the object.
+		t.bucket.keepsDeleted.Store(response.Header.Get("X-Amz-Delete-Marker") == "true" && response.Header.Get("X-Amz-Version-Id") != "null")
+	}
+	return response, err
 }
 
 // impatientConn fails when no byte has moved in either direction for some time. A large transfer may take as long as it needs.

@@ -55,6 +55,7 @@ var inProse = map[string]func(*reader){
 // Each command of the tutorial works on three machines, and prints what the page shows.
 func TestDomainTutorial(t *testing.T) {
 	tier.Nightly(t, "domain")
+	tier.Tool(t, "age")
 	r := startReader(t)
 	steps, _ := parseTutorial(readTutorial(t))
 	done := 0
@@ -191,6 +192,9 @@ func (r *reader) follow(s tutorialStep) error {
 		return nil
 	}
 	line := strings.NewReplacer("--domain ", strings.Join(r.caFlags(), " ")+" --domain ", "-o parley", "-o root").Replace(s.command)
+	if strings.Contains(line, "age1…") {
+		line = strings.Replace(line, "age1…", r.lastPrinted(`age1\w+`), 1)
+	}
 	shown := strings.ReplaceAll(s.text, letsEncrypt, acmeDirectory)
 	for begun := time.Now(); ; <-time.After(200 * time.Millisecond) {
 		cmd := r.shell(s.machine, line)

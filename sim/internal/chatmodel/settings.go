@@ -39,6 +39,7 @@ func newSettings(founded chat.Settings) settings {
 	}
 	s.texts = map[string]past[string]{"contact": nil, "team-name": nil}
 	s.show(0, "push", "on")
+	s.show(0, "backup-recipient", "off")
 	s.show(0, "push-delay", "10s")
 	s.show(0, "push-hosts", "none")
 	for _, f := range founded.Describe() {
@@ -73,6 +74,13 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 			return refusal(chat.NotAllowed)
 		}
 		m.want.erases = m.unsendAlways(Now) != (c.Value == "always")
+	case "backup-recipient":
+		if m.want.caller != nil {
+			return refusal(chat.NotAllowed)
+		}
+		if c.Value != "off" && len(c.Value) != 62 {
+			return refusal(chat.BadSetting)
+		}
 	case "login-policy":
 		m.setPolicy(c.Value == "multi")
 	case "registration":

@@ -1,6 +1,8 @@
 package workload
 
 import (
+	"strings"
+
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/world"
@@ -36,6 +38,7 @@ func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 		return
 	}
 	choices := [][]string{{"min-password", "0", "12", "128", "129"}, {"backup-every", "off", "90s", "6h", "366d"}, {"backup-keep", "1", "30", "0"}}
+	choices = append(choices, []string{"backup-recipient", "age1" + strings.Repeat("q", 58), "off", "age1"})
 	choice := choices[r.UpTo(len(choices))]
 	set := chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}
 	if isAdmin(c) {

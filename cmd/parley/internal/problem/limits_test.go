@@ -23,7 +23,7 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 	for _, s := range chat.New(settings).DescribeSettings()[len(settings.Describe()):] {
 		code, d := chat.TooManyRooms, Details{Label: s.Name + "=" + s.Value, Room: "#ops", Name: "bob"}
 		switch {
-		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", strings.HasPrefix(s.Name, "push"): // its code is that of invites; no limits
+		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient", strings.HasPrefix(s.Name, "push"): // its code is that of invites; no limits
 			continue
 		case byCode[s.Name] != "":
 			code, d = byCode[s.Name], Details{Why: errors.New("the server says " + s.Name)}

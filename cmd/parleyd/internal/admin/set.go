@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
@@ -36,6 +37,8 @@ func SetCommand(io cli.Stdio) *cobra.Command {
 			"refuses new uploads, and deletes nothing.\n\n" +
 			"take-back always lets authors take their messages back at any age, not only for a day. parleyd retention has old\n" +
 			"messages erased.\n\n" +
+			"backup-recipient has scheduled backups encrypted for public keys of age, with commas; off ends that. It needs level 8.\n" +
+			"If you lose the secret keys, you lose these backups.\n\n" +
 			"push off keeps the servers from contacting any push service. push-hosts is the whole list of those that they may use\n" +
 			"besides the browsers' own, with commas; none empties it. Subscriptions at a host that leaves the list end.",
 		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR\n  parleyd set max-file 1GiB --data DIR",
@@ -62,6 +65,13 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if set.Name == "retention" {
 		return cli.Fail(cli.ExitUsage, errors.New("retention has a command of its own, which first says how much will go"), "parleyd retention DAYS")
 	}
+	if set.Name == backupcrypt.Setting && set.Value != setup.Off {
+		keys, err := backupcrypt.ParseRecipients(set.Value)
+		if err != nil {
+			return cli.Usage("%s: %v", set.Name, err)
+		}
+		set.Value = keys.String()
+	}
 	if err := set.Check(); err != nil {
 		return f.misuse(err)
 	}
@@ -70,6 +80,9 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	}
 	if err := cli.Operate(ctx, f.data, set); err != nil {
 		return err
+	}
+	if set.Name == backupcrypt.Setting {
+		defer f.tellOfEncryption(io, set.Value)
 	}
 	if f.json {
 		return f.show(ctx, io, []string{set.Name})
@@ -84,11 +97,20 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	case "invite":
 		fmt.Fprintf(io.Err, "new people need an invite: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
 	}
-	if strings.HasPrefix(set.Name, "backup-") {
+	if strings.HasPrefix(set.Name, "backup-") && set.Name != backupcrypt.Setting {
 		fmt.Fprintf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n", cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
 	f.tellIfOff(ctx, io, set)
 	return nil
+}
+
+func (f *setFlags) tellOfEncryption(io cli.Stdio, keys string) {
+	if keys == setup.Off {
+		fmt.Fprintln(io.Err, "new backups are not encrypted. Keep the secret key as long as an encrypted one is left")
+		return
+	}
+	fmt.Fprintf(io.Err, "%s\neach server with a schedule makes an encrypted backup now. Earlier backups stay as they are, and need their own keys\n"+
+		"this names the unencrypted ones: %s\n", backupcrypt.LostKeyWarning, cli.DirOf(f.data).Command("parleyd status"))
 }
 
 // inForce is the value that was just set. The cluster rewrites a list of hosts, so it is asked for that.

@@ -241,6 +241,7 @@ func noDirectoryRemedy() string {
 func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger) error {
 	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
 	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.Status
+	cfg.LeftoverBackups = f.backups.LeftoverBackups
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), true, f.recordPauses
@@ -263,7 +264,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	}
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
-	defer background(func(ctx context.Context) { f.backups.Run(ctx, f.data, server.Settings, logger) })()
+	defer background(func(ctx context.Context) { f.backups.Run(ctx, f.data, server, logger) })()
 	defer background(func(ctx context.Context) { status.WarnAdministrators(ctx, f.data, server.Addr(), f.warnAfter, logger) })()
 	fmt.Fprintln(io.Out, "Starting server. Listening...")
 	defer announce(ctx, server, f.progress, logger)()

@@ -42,16 +42,18 @@ func (v *View) printBackups(w io.Writer) {
 }
 
 func (m *MemberView) printBackup(w io.Writer) {
-	b := m.Backups
+	b, notes := m.Backups, m.LeftoverBackups
+	if b != nil {
+		notes = slices.Concat(b.Notes, notes)
+	}
 	switch {
 	case b == nil:
-		return
 	case b.AgeMs < 0:
 		fmt.Fprintf(w, "%s has no good backup\n", m.ID)
 	default:
 		fmt.Fprintf(w, "the last good backup of %s is %v old\n", m.ID, (time.Duration(b.AgeMs) * time.Millisecond).Round(time.Second))
 	}
-	for _, note := range b.Notes {
+	for _, note := range notes {
 		fmt.Fprintf(w, "backups of %s: %s\n", m.ID, note)
 	}
 }

@@ -37,8 +37,9 @@ type memberFiles struct {
 	NoRoom       bool   `json:"no_room"`
 	BucketError  string `json:"bucket_error,omitempty"`
 
-	DiskFree int64 `json:"disk_free_bytes,omitempty"` // if its files have a disk of their own
-	DiskAway bool  `json:"disk_away,omitempty"`       // that disk is not mounted
+	DiskFree     int64 `json:"disk_free_bytes,omitempty"` // if its files have a disk of their own
+	DiskAway     bool  `json:"disk_away,omitempty"`       // that disk is not mounted
+	KeepsDeleted bool  `json:"bucket_keeps_deleted,omitempty"`
 }
 
 // fileStatusOf is nil if the cluster can have no files, or the server does not tell.
@@ -58,6 +59,7 @@ func memberFilesOf(r *wire.StatusReply) *memberFiles {
 		Held: f.GetHeld().GetFiles(), HeldBytes: f.GetHeld().GetBytes(), Lacking: f.GetLacking().GetFiles(), LackingBytes: f.GetLacking().GetBytes(),
 		Damaged: f.GetDamaged(), StalledMs: f.GetLackingForMs(), Scanning: !f.GetScanned(), NoRoom: f.GetNoRoom(), BucketError: cli.OneLine(f.GetBucketError()),
 		DiskFree: f.GetDiskFree(), DiskAway: f.GetDiskAway(),
+		KeepsDeleted: f.GetBucketKeepsDeleted(),
 	}
 }
 
@@ -138,7 +140,24 @@ func (v *View) printFiles(w io.Writer) {
 			fmt.Fprintf(w, "%s has %s free on the disk of its files\n", m.ID, cli.Size(m.Files.DiskFree).Rounded())
 		}
 	}
+	v.printKeptVersions(w)
 	fmt.Fprint(w, v.changeWaits())
+}
+
+const (
+	// KeptVersionsRemedy is for a bucket that keeps what is deleted.
+	KeptVersionsRemedy = "At the service, turn versioning off, or make sure that a lifecycle rule deletes old versions"
+	// KeptFilesWarning is for such a bucket of files.
+	KeptFilesWarning = "the bucket keeps deleted objects as old versions, so erased files stay there. " + KeptVersionsRemedy
+)
+
+func (v *View) printKeptVersions(w io.Writer) {
+	for _, m := range v.Members {
+		if m.Files != nil && m.Files.KeepsDeleted {
+			fmt.Fprintln(w, KeptFilesWarning)
+			return
+		}
+	}
 }
 
 func (m *MemberView) printFiles(w io.Writer) {
@@ -176,6 +195,7 @@ func (v *View) PrintBucket(w io.Writer) (works bool) {
 			fmt.Fprintf(w, "still to move there: %s\n", cli.AmountOfFiles(f.Stored-f.InBucket, f.StoredBytes-f.InBucketBytes))
 		}
 	}
+	v.printKeptVersions(w)
 	works = true
 	for _, m := range v.Members {
 		switch {

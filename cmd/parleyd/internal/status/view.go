@@ -93,8 +93,9 @@ type MemberView struct {
 	NeverHeard bool   `json:"never_heard,omitempty"` // by any server that answers
 	HeardMs    int64  `json:"heard_ms,omitempty"`    // one that is down: since it was last heard
 
-	Backups *backupView  `json:"backups,omitempty"`
-	Files   *memberFiles `json:"files,omitempty"`
+	Backups         *backupView  `json:"backups,omitempty"`
+	LeftoverBackups []string     `json:"leftover_backups,omitempty"` // in folders that it no longer uses
+	Files           *memberFiles `json:"files,omitempty"`
 
 	Erasure *memberErasure `json:"erasure,omitempty"`
 
@@ -180,6 +181,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	if b := r.GetBackups(); b != nil {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
+	d.LeftoverBackups = r.GetLeftoverBackups()
 	d.Files, d.push, d.Erasure = memberFilesOf(r), pushViewOf(d.ID, r), memberErasureOf(r)
 	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
 	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()

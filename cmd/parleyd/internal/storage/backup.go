@@ -18,6 +18,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parley/cmd/internal/backupcrypt"
+	"parley/cmd/internal/backupfiles"
 	"parley/cmd/internal/bucket"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
@@ -36,11 +38,11 @@ func BackupCommand(io cli.Stdio) *cobra.Command {
 		Short: "Make, check and restore backups",
 		Long: "A backup holds accounts, messages, files, devices and settings as they were at one moment. The\n" +
 			"cluster's secret is not in it, but password hashes, all messages and the private keys of the domain\n" +
-			"and of Web Push are: keep it secret. It also keeps what is erased after it was made.",
+			"and of Web Push are: keep it secret, or encrypt it. It also keeps what is erased after it was made.",
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newBackupCreate(io), newBackupVerify(io), newBackupRestore(io), newBackupSchedule(io))
+	cmd.AddCommand(newBackupCreate(io), newBackupVerify(io), newBackupRestore(io), newBackupSchedule(io), newBackupDelete(io))
 	return cmd
 }
 
@@ -52,10 +54,14 @@ type creation struct {
 	err                 io.Writer // standard error
 	missing             []string  // from the backup of a damaged server
 	files               fileTally // of a backup that has them inside
+
+	recipients *backupcrypt.Recipients // nil: it is not encrypted
+	written    backupfiles.Checksum    // of the encrypted backup
 }
 
 func newBackupCreate(io cli.Stdio) *cobra.Command {
 	var c creation
+	var recipients []string
 	cmd := &cobra.Command{
 		Use:   "create FILE --data DIR",
 		Short: "Write a backup, and verify it",
@@ -63,10 +69,16 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 			"acknowledged before. If none runs there, it reads the server's files, changes nothing, and says how far its data goes.\n" +
 			"A server that runs needs a majority; --alone reads its files instead. FILE is - for standard output.\n\n" +
 			"The files that people have sent are in it too. Those that this server lacks come from the others, or from the bucket.\n" +
-			"If one cannot be fetched and is not known to be lost, create writes the backup without it, lists it, and exits with 1.",
+			"If one cannot be fetched and is not known to be lost, create writes the backup without it, lists it, and exits with 1.\n\n" +
+			"With --recipient it verifies the backup, and then encrypts it with age. If you lose the secret key, you lose the backup.",
 		Args: cli.OneFile,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c.file, c.err = args[0], io.Err
+			if cmd.Flags().Changed("recipient") {
+				if c.recipients, err = backupcrypt.ParseRecipients(strings.Join(recipients, ",")); err != nil {
+					return cli.Usage("--recipient: %v", err)
+				}
+			}
 			return c.run(cmd.Context(), io)
 		},
 	}
@@ -75,7 +87,8 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 	cmd.Flags().BoolVar(&c.alone, "alone", false, "back up what this server has, without asking a majority; another server may have more")
 	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "make a scheduled backup")
 	_ = cmd.Flags().MarkHidden("scheduled") // for serve
-	ScratchFlag(cmd, &c.scratch, "beside FILE")
+	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup for this public `KEY` of age; may be repeated")
+	ScratchFlag(cmd, &c.scratch, "beside FILE; with --recipient the system's temporary directory")
 	return cmd
 }
 
@@ -112,7 +125,12 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 	if err := errors.Join(mustNotExist(c.file), c.mustNotExist(c.file)); err != nil {
 		return err
 	}
-	return InScratch(ctx, "choose another place for the backup", []string{beside}, func(own string) error { return c.toFile(ctx, io, home, own) })
+	return InScratch(ctx, "choose another place for the backup", []string{beside}, func(out string) error {
+		if c.recipients == nil {
+			return c.toFile(ctx, io, home, out, out)
+		}
+		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error { return c.toFile(ctx, io, home, own, out) })
+	})
 }
 
 // toFolder makes a scheduled backup, and its folder if need be. Its temporary data has the same place each time, so it removes what kill -9 has left.
@@ -124,18 +142,32 @@ func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Hom
 		return fmt.Errorf("cannot write in %s: %w", dir, cmp.Or(errors.Unwrap(err), err))
 	}
 	defer os.RemoveAll(work)
-	err := c.toShared(ctx, io, home, work, c.sharedDirectory(dir, home), filepath.Base(c.file), c.publish)
+	full := dir // the place that is being written to
+	create := func(own string) error {
+		return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
+			full = dir
+			return c.share(ctx, b, draft, work, c.sharedDirectory(dir, home, b), filepath.Base(c.file), c.publish)
+		})
+	}
+	var err error
+	if c.recipients == nil {
+		err = create(work)
+	} else {
+		full = c.data
+		err = c.inServerDirectory(create)
+	}
 	if realnet.DiskFull(err) {
-		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", dir,
+		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", full,
 			cli.Size(4*DirSize(filepath.Join(c.data, "store"))).Rounded())
 	}
 	return err
 }
 
-func (c *creation) toFile(ctx context.Context, io cli.Stdio, home *realnet.Home, own string) error {
+// toFile verifies a backup in the directory own, and finishes it in out, which is beside its file.
+func (c *creation) toFile(ctx context.Context, io cli.Stdio, home *realnet.Home, own, out string) error {
 	err := c.create(ctx, io, home, own, func(draft string, b *backup.Backup) (err error) {
-		if len(b.Files) > 0 {
-			if draft, err = c.withFiles(ctx, b, own); err != nil {
+		if len(b.Files) > 0 || c.recipients != nil {
+			if draft, err = c.withFiles(ctx, b, draft, out); err != nil {
 				return err
 			}
 		}
@@ -182,6 +214,7 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 		return err
 	}
 	fmt.Fprint(io.Err, end)
+	c.reportEncryption(io.Err, b)
 	return nil
 }
 
@@ -204,6 +237,11 @@ func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch 
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	take := func(s replica.Snapshot, from io.Reader) error {
+		if c.scheduled {
+			if err := c.mustFollowSetting(ctx); err != nil {
+				return err
+			}
+		}
 		line := progress.From(ctx)
 		defer line.Start("writing the backup", int64(s.Size), progress.Bytes)()
 		return backup.Write(f, home, s, line.Reader(from), time.Now())
@@ -232,17 +270,7 @@ func Publish(draft, file string) error {
 // standardOutput delivers a backup there, and all words to standard error.
 func (c *creation) standardOutput(ctx context.Context, std cli.Stdio) func(draft string, b *backup.Backup) error {
 	return func(draft string, b *backup.Backup) error {
-		f, err := os.Open(draft)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if len(b.Files) > 0 {
-			err = c.streamWhole(ctx, std.Out, b, filepath.Dir(draft))
-		} else {
-			err = CopyUntil(ctx, std.Out, f)
-		}
-		if err != nil {
+		if err := c.streamWhole(ctx, std.Out, b, draft); err != nil {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("write the backup to standard output: %w", err), "what was written is not a whole backup: delete it")
 		}
 		describeBackup(std.Err, "standard output", b)
@@ -286,16 +314,12 @@ func DirSize(data string) (n int64) {
 
 // openBackup opens a backup, which people know by name, and checks it. What is returned with it closes the file.
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
-	f, err := os.Open(file)
+	plain, f, err := openDecrypted(ctx, file, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	info, err := f.Stat()
-	if err != nil {
-		return nil, nil, errors.Join(err, f.Close())
-	}
-	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(f, info.Size()), progress.Share)() // their sum, then each row
-	b, err := backup.Read(interruptible{ctx, f}, info.Size())
+	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Share)() // their sum, then each row
+	b, err := backup.Read(interruptible{ctx, plain}, plain.Size())
 	if err != nil {
 		return nil, nil, errors.Join(cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), "nothing was changed"), f.Close())
 	}
@@ -362,13 +386,15 @@ func newBackupVerify(io cli.Stdio) *cobra.Command {
 		},
 	}
 	sourcesFlag(cmd, &sources)
-	ScratchFlag(cmd, &scratch, "beside FILE, else the system's temporary directory")
+	IdentityFlag(cmd, io)
+	cmd.Flags().String("data", "", "take the key for a bucket from the file "+bucket.CredentialsFile+" in `DIR`")
+	ScratchFlag(cmd, &scratch, "beside FILE, else or with --identity the system's temporary directory")
 	return cmd
 }
 
 func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
-	places := []string{scratch}
-	if scratch == "" {
+	places := []string{TempDir(scratch)}
+	if scratch == "" && accessOf(ctx).identities == nil { // nothing unencrypted goes beside an encrypted backup
 		places = []string{filepath.Dir(file), os.TempDir()}
 	}
 	return withBackup(ctx, io, file, scratch, func(b *backup.Backup) error {
@@ -414,6 +440,7 @@ func newBackupRestore(io cli.Stdio) *cobra.Command {
 	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "accept a backup that is cut off among its files, and restore the files that it still has")
 	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false, "leave the files out, if they are in a bucket or do not fit; parleyd files import adds them later")
 	sourcesFlag(cmd, &f.sources)
+	IdentityFlag(cmd, io)
 	cmd.Flags().StringVar(&f.scratch, "scratch", "", "`DIR` for a backup from standard input or a bucket, while it is read (default the system's temporary directory)")
 	return cmd
 }
@@ -463,6 +490,7 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 				if h.Settings.BackupEverySec == 0 {
 					fmt.Fprintln(io.Err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
 				}
+				reportNextBackups(io.Err, file, b)
 				if hasDomain(b) {
 					fmt.Fprintln(io.Err, "the server will serve the backup's domain on port 443. For a drill, start it with --web off")
 				}
@@ -478,6 +506,17 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 			},
 		})
 	})
+}
+
+// reportNextBackups says where the restored cluster's backups differ from what its operator may expect.
+func reportNextBackups(w io.Writer, file string, b *backup.Backup) {
+	if at, err := bucket.Parse(file); err == nil {
+		folder, _ := at.Split()
+		fmt.Fprintf(w, "warning: new backups do not go to this bucket. Unless this is a drill, start the server once with --backups %s\n", shell.Path(folder.String()))
+	}
+	if encryptsBackups(b) {
+		fmt.Fprintln(w, "scheduled backups will be encrypted for the keys that were set when this one was made. Leave no secret key on this machine")
+	}
 }
 
 // reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later, so it says that always.

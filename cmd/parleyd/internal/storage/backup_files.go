@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/sqlite"
 )
 
 // A backup is first made of rows alone, and verified. If they name files, it is written once more: with their bytes, or for
@@ -43,25 +46,51 @@ func (c *creation) sourcesOf(b *backup.Backup) *fileSources {
 	return s
 }
 
-// writeWhole writes a backup of rows again with its files, and gives b the sum of that.
-func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup, own string) (err error) {
-	from := c.sourcesOf(b)
-	defer from.close()
+// writeWhole writes the backup of rows in draft again with its files, and gives b the sum of that.
+func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
 	buffered := bufio.NewWriterSize(w, 1<<20)
-	c.files.wanted = b.Files
-	c.files.missing, err = backupfiles.Stream(ctx, b.Files, from.list, own, func(open func(chat.File) (io.ReadCloser, error)) (err error) {
-		b.Sum, err = b.WriteWithFiles(struct{ io.Writer }{buffered}, open) // ReadFrom would pass the buffer by
+	err := c.encrypt(struct{ io.Writer }{buffered}, func(w io.Writer) (err error) { // ReadFrom would pass the buffer by
+		if len(b.Files) == 0 {
+			return writeRows(ctx, w, b, draft)
+		}
+		from := c.sourcesOf(b)
+		defer from.close()
+		c.files.wanted = b.Files
+		c.files.missing, err = backupfiles.Stream(ctx, b.Files, from.list, filepath.Dir(draft), func(open func(chat.File) (io.ReadCloser, error)) (err error) {
+			b.Sum, err = b.WriteWithFiles(w, open)
+			return err
+		})
 		return err
 	})
 	return cmp.Or(err, buffered.Flush())
 }
 
+// writeRows writes the backup of rows in draft again, with the list of its files if it has any.
+func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
+	if len(b.Files) > 0 {
+		_, err := b.WriteWithFiles(w, nil)
+		return err
+	}
+	f, err := os.Open(draft)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(w, io.NewSectionReader(interruptible{ctx, f}, 0, math.MaxInt64))
+	return err
+}
+
+var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"), "check that disk (see dmesg)")
+
 // withFiles makes a file in own that has the rows of b and its files, and reads all of it back.
-func (c *creation) withFiles(ctx context.Context, b *backup.Backup, own string) (whole string, err error) {
+func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own string) (whole string, err error) {
 	whole = filepath.Join(own, "whole")
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
-	if mountPoint(own) == mountPoint(c.data) {
+	if onServersDisk(own, c.data) {
 		needed += serverRoom
+		if realnet.Runs(c.data) && len(b.Files) > 0 { // leave room for an upload
+			needed += serverRoom + roomForUploads(own, b.Head.Settings.LargestFile())
+		}
 	}
 	noRoom := func(free int64) error {
 		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the backup in %s: with its files it needs about %s, and %s are free",
@@ -71,10 +100,13 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, own string) 
 	if known && free < needed {
 		return "", noRoom(free)
 	}
-	if err := WriteSynced(whole, func(w io.Writer) error { return c.writeWhole(ctx, w, b, own) }); realnet.DiskFull(err) {
+	if err := WriteSynced(whole, func(w io.Writer) error { return c.writeWhole(ctx, w, b, draft) }); realnet.DiskFull(err) {
 		return "", noRoom(free)
 	} else if err != nil {
 		return "", fmt.Errorf("write the backup: %w", err)
+	}
+	if c.recipients != nil {
+		return whole, c.readBackEncrypted(ctx, whole)
 	}
 	again, done, err := openBackup(ctx, whole, whole)
 	if err != nil {
@@ -83,7 +115,7 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, own string) 
 	defer done()
 	missing, err := backupfiles.Copy(ctx, "checking the files", again.Files, backupfiles.Sources{backupfiles.InBackup("", again)}, backupfiles.Discard)
 	if err == nil && (len(missing) != len(c.files.missing) || again.Contents != backup.Inside) {
-		err = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"), "check that disk (see dmesg)")
+		err = errReadBack
 	}
 	return whole, err
 }
@@ -101,7 +133,7 @@ func WriteSynced(file string, write func(io.Writer) error) error {
 }
 
 // streamWhole is writeWhole for standard output.
-func (c *creation) streamWhole(ctx context.Context, out io.Writer, b *backup.Backup, own string) error {
+func (c *creation) streamWhole(ctx context.Context, out io.Writer, b *backup.Backup, draft string) error {
 	r, w := io.Pipe()
 	copied := make(chan error, 1)
 	go func() {
@@ -109,32 +141,29 @@ func (c *creation) streamWhole(ctx context.Context, out io.Writer, b *backup.Bac
 		r.CloseWithError(err)
 		copied <- err
 	}()
-	err := c.writeWhole(ctx, w, b, own)
+	err := c.writeWhole(ctx, w, b, draft)
 	w.CloseWithError(err)
 	return cmp.Or(<-copied, err)
 }
 
-// toShared makes a scheduled backup whose files go into a shared folder. publish gives the finished draft its name there.
-func (c *creation) toShared(ctx context.Context, io cli.Stdio, home *realnet.Home, own string, folder backupfiles.Folder, name string, publish func(draft string) error) error {
-	return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
-		if len(b.Files) == 0 {
-			return publish(draft)
-		}
-		return c.share(ctx, b, filepath.Join(own, "listed"), folder, name, publish)
-	})
-}
-
-func (c *creation) share(ctx context.Context, b *backup.Backup, draft string, folder backupfiles.Folder, name string, publish func(draft string) error) error {
-	err := WriteSynced(draft, func(w io.Writer) error {
-		_, err := b.WriteWithFiles(w, nil)
-		return err
+// share makes a scheduled backup of the verified draft, whose files go into a shared folder. It finishes the backup in the directory
+// out, and publish gives that file its name.
+func (c *creation) share(ctx context.Context, b *backup.Backup, draft, out string, folder backupfiles.Folder, name string, publish func(file string) error) error {
+	if len(b.Files) == 0 && c.recipients == nil {
+		return publish(draft)
+	}
+	listed := filepath.Join(out, "listed")
+	err := WriteSynced(listed, func(w io.Writer) error {
+		return c.encrypt(w, func(w io.Writer) error { return writeRows(ctx, w, b, draft) })
 	})
 	if err != nil {
 		return err
 	}
+	folder.Recipients = c.recipients
+	folder.Manifest = backupfiles.Manifest{Cluster: b.Head.Cluster, Node: b.Head.Node, Taken: b.Head.Taken, Index: b.Head.Index, Checksum: c.written}
 	from := c.sourcesOf(b)
 	defer from.close()
-	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(draft) }) // the scheduler finds out what is missing
+	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) }) // the scheduler finds out what is missing
 	return err
 }
 
@@ -143,17 +172,52 @@ func (c *creation) share(ctx context.Context, b *backup.Backup, draft string, fo
 const recheckDays = 31
 
 // sharedDirectory is the folder of files in dir. They leave room for the next backup's rows, and for a server on the same disk.
-func (c *creation) sharedDirectory(dir string, home *realnet.Home) backupfiles.Folder {
-	free, known := realnet.FreeSpace(dir)
-	room, day := free-5*DirSize(filepath.Join(c.data, "store")), uint64(time.Now().Unix()/(24*60*60))
-	if mountPoint(dir) == mountPoint(c.data) {
-		room -= 2 * serverRoom
-	}
+func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Backup) backupfiles.Folder {
+	reserved, day := reservedRoom(dir, c.data, b.Head.Settings), uint64(time.Now().Unix()/(24*60*60))
 	return backupfiles.Folder{
 		Place: place.Dir(dir), Owner: backupPrefix(home),
-		Fits:    func(size int64) bool { return !known || size <= room },
-		Recheck: func(f chat.File) bool { return (uint64(f.ID)+day)%recheckDays == 0 },
+		Fits: func(size int64) bool {
+			free, known := realnet.FreeSpace(dir)
+			return !known || size <= free-reserved
+		},
+		Recheck: func(copies []chat.File) []chat.File {
+			return slices.DeleteFunc(copies, func(f chat.File) bool { return (uint64(f.ID)+day)%recheckDays != 0 })
+		},
 	}
+}
+
+// reservedRoom is how many bytes the copies of files leave free on the disk of dir.
+func reservedRoom(dir, data string, settings chat.Settings) int64 {
+	room := 5 * DirSize(filepath.Join(data, "store"))
+	if onServersDisk(dir, data) { // a server takes no files below 2*serverRoom, and its cache may take half of the rest
+		room += 2*serverRoom + roomForUploads(dir, max(4*settings.LargestFile(), 1<<30))
+	}
+	return room
+}
+
+// roomForUploads limits the wanted bytes to a quarter of the disk of dir, so that a small disk still gets backups.
+func roomForUploads(dir string, wanted int64) int64 {
+	_, total, _ := sqlite.DiskSpace(dir) // without it, nobody knows what is free either
+	return min(wanted, total/4)
+}
+
+// onServersDisk reports whether dir shares a disk with the database or the files of the server in data.
+func onServersDisk(dir, data string) bool {
+	disk, err := os.Stat(mountPoint(dir))
+	return err == nil && slices.ContainsFunc([]string{"store", "files"}, func(name string) bool {
+		own, err := os.Stat(mountPoint(filepath.Join(data, name)))
+		return err == nil && sameDisk(disk, own)
+	})
+}
+
+// sampleOf chooses the copies to read in a bucket, where downloads cost money: at most 256, of about 64 MiB together.
+func sampleOf(copies []chat.File) []chat.File {
+	rand.Shuffle(len(copies), func(i, j int) { copies[i], copies[j] = copies[j], copies[i] })
+	n := 0
+	for left := int64(64 << 20); n < min(len(copies), 256) && left > 0; n++ {
+		left -= copies[n].Size
+	}
+	return copies[:n]
 }
 
 // reportFiles lists the files that a finished backup lacks. It fails if somebody may expect them in it.
@@ -169,8 +233,8 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 
 // backupSources gives the places that have the files of a backup that was opened from file.
 func backupSources(ctx context.Context, file string, b *backup.Backup, named []string) (*fileSources, error) {
-	s := new(fileSources)
-	if err := s.addBackup(file, b); err != nil {
+	s := &fileSources{data: accessOf(ctx).data}
+	if err := s.addBackup(ctx, file, b); err != nil {
 		return s, err
 	}
 	return s, s.addNamed(ctx, named)
@@ -305,42 +369,48 @@ type sharedFiles struct {
 	readAt  time.Time // its readAt then
 	problem string
 
-	retryAt time.Time // after a look that has failed; else zero
+	retryAt time.Time // when to look again at the latest
 }
 
-func (s *scheduler) sharedFolder() backupfiles.Folder {
-	if b, is := s.folder.backupStorage.(backupBucket); is {
-		return backupfiles.Folder{Place: b.Place(), Owner: s.folder.prefix}
-	}
-	return backupfiles.Folder{Place: place.Dir(s.plan.Dir), Owner: s.folder.prefix}
-}
-
-// lookAtFiles finds out whether the folder has the files of the latest backup, each time that backup was read.
+// lookAtFiles finds out whether the folder has the files of the backups, each time the latest one was read.
 func (s *scheduler) lookAtFiles(ctx context.Context) {
 	last := s.folder.find(s.plan.last)
-	if !last.good(s.now()) {
+	if !last.intact(s.now()) {
 		s.files = sharedFiles{}
 		return
 	}
-	if last.name == s.files.name && last.readAt.Equal(s.files.readAt) && (s.files.retryAt.IsZero() || s.now().Before(s.files.retryAt)) {
+	if last.name == s.files.name && last.readAt.Equal(s.files.readAt) && s.now().Before(s.files.retryAt) {
 		return
 	}
 	defer s.expect(last.info.Size(), s.plan.Dir+" does not answer")()
-	lacking, err := s.sharedFolder().Lacking(ctx, last.name)
+	err := s.folder.checkFiles(ctx, nil, s.now())
 	if ctx.Err() != nil {
 		return
 	}
-	known := sharedFiles{name: last.name, readAt: last.readAt}
+	known := sharedFiles{name: last.name, readAt: last.readAt, retryAt: s.now().Add(listCopies)}
 	if err != nil {
 		known.problem, known.retryAt = "the files of the latest backup cannot be listed: "+err.Error(), s.now().Add(retryBucket)
-	} else if len(lacking) > 0 {
-		known.problem = fmt.Sprintf("the latest backup lacks %s: %s has no room or has lost them, or no server with a copy answered. The next backup tries again",
-			cli.AmountOfFiles(int64(len(lacking)), backupfiles.Bytes(lacking)), s.plan.Dir)
+	} else if l := last.lacking; l.Files > 0 {
+		known.problem = fmt.Sprintf("the latest backup lacks %s: %s", cli.AmountOfFiles(l.Files, l.Bytes), s.whyLacking(l.Bytes))
 	}
 	if known.problem != "" && known.problem != s.files.problem {
 		s.log.Warn(known.problem)
 	}
 	s.files = known
+}
+
+// whyLacking says why the folder may lack files of so many bytes, and what to do.
+func (s *scheduler) whyLacking(bytes int64) string {
+	const elsewhere = "Make room, or start the server once with --backups DIR on another disk, or with --backups URL of a bucket"
+	free, known := s.free(s.plan.Dir)
+	reserved := reservedRoom(s.plan.Dir, s.data, s.settings())
+	switch {
+	case s.folder.inBucket() || !known || bytes <= free-reserved:
+		return s.plan.Dir + " had no room or has lost them, or no server with a copy answered. The next backup tries again"
+	case onServersDisk(s.plan.Dir, s.data):
+		return s.plan.Dir + " is on the server's own disk, and the chat needs the room that is left there. " + elsewhere
+	}
+	return s.plan.Dir + " has no room for them. " + elsewhere
 }
 
 // sweepFiles deletes the files that went with the backups that were just deleted.
@@ -350,7 +420,7 @@ func (s *scheduler) sweepFiles(ctx context.Context) {
 		bytes += b.info.Size()
 	}
 	defer s.expect(bytes, s.plan.Dir+" does not answer")()
-	if err := s.sharedFolder().Sweep(ctx); err != nil && ctx.Err() == nil {
+	if err := s.folder.sweep(ctx, s.folder.prefix); err != nil && ctx.Err() == nil {
 		s.failed = fmt.Errorf("the files of old backups pile up: %w", err)
 		s.log.Error("the files of old backups cannot be deleted", "err", err)
 	}

@@ -15,9 +15,12 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/internal/backupfiles"
 	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/place"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -26,21 +29,28 @@ import (
 // each file is named after its cluster, server and time.
 type backupFolder struct {
 	backupStorage
+	data   string // the server's directory
+	former bool   // the server no longer makes backups here
 	home   *realnet.Home
 	prefix string            // of the names that this server gives
 	own    map[string]string // cluster ids by prefix: this server's, and those that its directory had before a recover
 
-	files     []*backupFile // those with a prefix in own, newest first
-	inherited []string      // the names of other backups of the clusters that this one was made from, and of a lost future
+	files     []*backupFile    // those with a prefix in own, newest first
+	inherited []string         // the names of other backups of the clusters that this one was made from, and of a lost future
+	names     []string         // of all backups
+	manifests map[string]int64 // their sizes, by the names of their backups
+
+	leftovers []leftover      // see findLeftovers
+	plain     map[string]bool // whether a backup is unencrypted, for those that findLeftovers has opened
 }
 
 // backupStorage holds a folder of backups: a directory, or a bucket.
 type backupStorage interface {
 	path(name string) string                            // as people and backup create name the file
-	entries(ctx context.Context) ([]fs.FileInfo, error) // at least those that end with .backup
+	entries(ctx context.Context) ([]fs.FileInfo, error) // at least the backups and their manifests
 	readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error)
 	rename(ctx context.Context, info fs.FileInfo, to string) error
-	remove(ctx context.Context, name string) error
+	Place() place.Place
 }
 
 // backupFile is a file that is named like a backup of this server.
@@ -52,22 +62,28 @@ type backupFile struct {
 	readAt  time.Time // zero: not read since it last changed
 	head    backup.Head
 	bad     error // what reading found
-	foreign bool  // it is intact, and another server's
+	foreign bool  // it is another server's, or may be: it is never pruned
+
+	recipients string                // their fingerprint; empty: it is not encrypted
+	lacking    backupfiles.Shortfall // see checkFiles
 }
 
 const backupTime = "20060102T150405Z"
 
 var backupName = regexp.MustCompile(`^(parley-([0-9a-f]{8})-n\d+-)(\d{8}T\d{6}Z)\.backup$`)
 
-func backupPrefix(h *realnet.Home) string {
-	return fmt.Sprintf("parley-%.4x-%s-", h.Cluster, realnet.NodeName(h.ID))
-}
+func clusterPrefix(h *realnet.Home) string { return fmt.Sprintf("parley-%.4x-", h.Cluster) }
+
+func backupPrefix(h *realnet.Home) string { return clusterPrefix(h) + realnet.NodeName(h.ID) + "-" }
 
 // spareEarlier is remembered by a server that must not delete backups from before a recover.
 const spareEarlier = "spare-earlier-backups"
 
 func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
-	f := &backupFolder{backupStorage: backupDirectory(dir), home: home, prefix: backupPrefix(home)}
+	if whole, err := setup.Absolute(data); err == nil { // hints name it
+		data = whole
+	}
+	f := &backupFolder{backupStorage: backupDirectory(dir), data: data, home: home, prefix: backupPrefix(home)}
 	f.own = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
 	if at, err := bucket.Parse(dir); err == nil { // there the backups of earlier clusters always stay
 		f.backupStorage = backupBucket{bucket.Open(at, bucket.CredentialsOf(data))}
@@ -96,6 +112,10 @@ func (f *backupFolder) inBucket() bool {
 	return is
 }
 
+func (f *backupFolder) shared() backupfiles.Folder {
+	return backupfiles.Folder{Place: f.Place(), Owner: f.prefix}
+}
+
 // find returns nil if there is no such file.
 func (f *backupFolder) find(name string) *backupFile {
 	for _, b := range f.files {
@@ -112,21 +132,28 @@ func (f *backupFolder) list(ctx context.Context) error {
 	if err != nil && f.inBucket() { // a bucket that cannot be reached has lost nothing
 		return err
 	}
-	known := map[string]*backupFile{}
-	for _, b := range f.files {
-		known[b.name] = b
-	}
-	f.files, f.inherited = nil, nil
+	known, manifests := map[string]*backupFile{}, map[string]int64{}
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), f.prefix) && strings.HasSuffix(e.Name(), lostFuture) {
-			f.inherited = append(f.inherited, e.Name())
+		if name, is := strings.CutSuffix(e.Name(), backupfiles.ManifestSuffix); is {
+			manifests[name] = e.Size()
 		}
-		parts := backupName.FindStringSubmatch(e.Name())
+	}
+	for _, b := range f.files {
+		if manifests[b.name] == f.manifests[b.name] {
+			known[b.name] = b
+		}
+	}
+	f.files, f.inherited, f.names, f.manifests = nil, nil, nil, manifests
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), ".backup") {
+			f.names = append(f.names, e.Name())
+		}
+		parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), lostFuture, ".backup", 1))
 		if parts == nil {
 			continue
 		}
-		if f.own[parts[1]] == "" {
-			if _, is := f.ancestor(parts[2]); is {
+		if f.own[parts[1]] == "" || strings.HasSuffix(e.Name(), lostFuture) {
+			if _, is := f.ancestor(parts[2]); is || parts[1] == f.prefix {
 				f.inherited = append(f.inherited, e.Name())
 			}
 			continue
@@ -157,8 +184,11 @@ func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 
 // read checks that a file is whole, and is the backup that its name says. It was restored once, when it was made.
 func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
-	b.readAt, b.foreign = now, false
-	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil {
+	b.readAt, b.foreign, b.recipients = now, false, ""
+	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil && b.info.Mode().IsRegular() && !errors.As(b.bad, new(unreadError)) {
+		f.readEncrypted(ctx, b)
+	}
+	if b.bad != nil {
 		if errors.As(b.bad, new(unreadError)) {
 			b.readAt = time.Time{}
 		}
@@ -172,8 +202,68 @@ func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
 	}
 }
 
-// fault says why a file does not count as a backup. It is empty if nothing is known against it.
+// readEncrypted checks a file by its manifest, if it is encrypted.
+func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
+	m, err := f.shared().CheckEncrypted(ctx, b.name)
+	switch {
+	case errors.Is(err, backupfiles.ErrDamaged):
+		b.bad = err
+	case err != nil && f.inBucket() && !errors.Is(err, backupfiles.ErrNoManifest):
+		b.bad = unreadError{err}
+	case err != nil: // with the key it may be good
+		b.bad, b.foreign = err, true
+	case m != nil:
+		b.head, b.recipients, b.bad = backup.Head{Cluster: m.Cluster, Node: m.Node, Taken: m.Taken, Index: m.Index}, m.Recipients, nil
+	}
+}
+
+// checkFiles finds out which files the intact backups lack. It reads the copies that recheck chooses.
+func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File) []chat.File, now time.Time) error {
+	var names []string
+	for _, b := range f.files {
+		if b.intact(now) {
+			names = append(names, b.name)
+		}
+	}
+	shared := f.shared()
+	shared.Recheck = recheck
+	lacking, err := shared.Lacking(ctx, names...)
+	if err != nil {
+		return err
+	}
+	for _, b := range f.files {
+		b.lacking = lacking[b.name]
+	}
+	return nil
+}
+
+// readAll lists and reads the server's backups for a command. With files it reads those too: all in a directory, and a sample in a bucket.
+func (f *backupFolder) readAll(ctx context.Context, files bool) error {
+	if err := f.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, b := range f.files {
+		f.read(ctx, b, time.Now())
+	}
+	switch {
+	case !files:
+		return ctx.Err()
+	case f.inBucket():
+		return f.checkFiles(ctx, sampleOf, time.Now())
+	}
+	return f.checkFiles(ctx, slices.Clone, time.Now())
+}
+
+// fault decides what a good backup is, for status and for all commands. It says why b is none, and is empty if nothing is known against it.
 func (b *backupFile) fault(now time.Time) string {
+	if why := b.damage(now); why != "" || b.lacking.Files == 0 {
+		return why
+	}
+	return fmt.Sprintf("it lacks %s: %s", cli.AmountOfFiles(b.lacking.Files, b.lacking.Bytes), b.lacking.Example)
+}
+
+// damage is the part of fault that concerns the backup's own file.
+func (b *backupFile) damage(now time.Time) string {
 	switch {
 	case b == nil:
 		return "it is gone"
@@ -186,6 +276,10 @@ func (b *backupFile) fault(now time.Time) string {
 }
 
 func (b *backupFile) good(now time.Time) bool { return b.fault(now) == "" && !b.readAt.IsZero() }
+
+// intact reports whether a backup is good but for its files. The schedule goes by these: all backups share their files, so a folder
+// without room for them would otherwise get backup after backup, and lose none.
+func (b *backupFile) intact(now time.Time) bool { return b.damage(now) == "" && !b.readAt.IsZero() }
 
 // newestGood returns nil if this cluster has no good backup here.
 func (f *backupFolder) newestGood(now time.Time) *backupFile {
@@ -218,32 +312,101 @@ const lostFuture = ".before-rollback.backup"
 func (f *backupFolder) setAsideLostFuture(ctx context.Context, now time.Time) (err error) {
 	lowest := uint64(math.MaxUint64)
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
-		if b.prefix != f.prefix || !b.good(now) {
+		if b.prefix != f.prefix || !b.intact(now) {
 			return false
 		}
 		if lowest = min(lowest, b.head.Index); b.head.Index == lowest {
 			return false
 		}
-		err = errors.Join(err, f.rename(ctx, b.info, strings.TrimSuffix(b.name, ".backup")+lostFuture))
+		err = errors.Join(err, f.move(ctx, b, strings.TrimSuffix(b.name, ".backup")+lostFuture))
 		return true
 	})
 	return err
 }
 
-// prune deletes the files that are older than the newest keep good backups.
+// move renames a backup, which has a manifest at every moment if it has one now.
+func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
+	if size, has := f.manifests[b.name]; has {
+		if err := copyWithin(ctx, f.Place(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size); err != nil {
+			return err
+		}
+	}
+	if err := f.rename(ctx, b.info, to); err != nil {
+		return err
+	}
+	return f.forget(ctx, b.name)
+}
+
+func copyWithin(ctx context.Context, p place.Place, from, to string, size int64) error {
+	r, err := p.Get(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return p.Put(ctx, to, size, r)
+}
+
+// delete removes a backup, and then its manifest.
+func (f *backupFolder) delete(ctx context.Context, name string) error {
+	if err := f.Place().Remove(ctx, name); err != nil {
+		return err
+	}
+	return f.forget(ctx, name)
+}
+
+// forget removes what is left of a backup that is gone.
+func (f *backupFolder) forget(ctx context.Context, name string) error {
+	f.names = slices.DeleteFunc(f.names, func(n string) bool { return n == name })
+	if _, has := f.manifests[name]; !has {
+		return nil
+	}
+	delete(f.manifests, name)
+	return f.Place().Remove(ctx, name+backupfiles.ManifestSuffix)
+}
+
+// dropStrayManifests removes this server's manifests that have no backup, unless one may belong to a renamed backup.
+func (f *backupFolder) dropStrayManifests(ctx context.Context) {
+	if slices.ContainsFunc(f.names, func(name string) bool { return !backupName.MatchString(name) && f.manifests[name] == 0 }) {
+		return
+	}
+	for name := range f.manifests {
+		if strings.HasPrefix(name, f.prefix) && !slices.Contains(f.names, name) {
+			_ = f.forget(ctx, name) // it does no harm
+		}
+	}
+}
+
+// sweep deletes the files that no backup needs, and the unfinished work of removed servers. owner is as in backupfiles.Folder.
+func (f *backupFolder) sweep(ctx context.Context, owner string) error {
+	shared := backupfiles.Folder{Place: f.Place(), Owner: owner, Removed: f.removedServers()}
+	if !f.inBucket() {
+		entries, _ := os.ReadDir(f.path("")) // Sweep reports that
+		for _, e := range entries {
+			if name, hidden := strings.CutPrefix(e.Name(), "."); hidden && strings.HasSuffix(name, "-work") && (shared.Removed(name) || name == owner+"work") {
+				if err := os.RemoveAll(f.path(e.Name())); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return shared.Sweep(ctx)
+}
+
+// prune deletes the files that are older than the newest keep intact backups.
 func (f *backupFolder) prune(ctx context.Context, keep int, now time.Time) (err error) {
 	if err := f.setAsideLostFuture(ctx, now); err != nil {
 		return err
 	}
+	f.dropStrayManifests(ctx)
 	spared := f.spared()
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
 		switch {
 		case spared[b.prefix] || b.foreign || b.readAt.IsZero():
 		case keep == 0:
-			failed := f.remove(ctx, b.name)
+			failed := f.delete(ctx, b.name)
 			err = cmp.Or(err, failed)
 			return failed == nil
-		case b.good(now):
+		case b.intact(now):
 			keep--
 		}
 		return false
@@ -253,22 +416,19 @@ func (f *backupFolder) prune(ctx context.Context, keep int, now time.Time) (err 
 
 // notes names the files that somebody might take for good backups, or expect to be deleted.
 func (f *backupFolder) notes(now time.Time) (notes []string) {
-	spared, stay := f.spared(), slices.Clone(f.inherited)
 	var bad []string
 	for _, b := range f.files {
 		if why := b.fault(now); why != "" {
 			bad = append(bad, fmt.Sprintf("%s does not count: %s", f.path(b.name), why))
-		} else if spared[b.prefix] {
-			stay = append(stay, b.name)
 		}
 	}
 	if len(bad) > 0 {
 		notes = append(notes, bad[0]+andMore(len(bad)-1))
 	}
-	if len(stay) > 0 {
-		notes = append(notes, "--backup-keep does not delete these from before a restore, recover or rollback: "+f.path(stay[0])+andMore(len(stay)-1))
+	if f.keepsDeleted() {
+		notes = append(notes, keptBackupsWarning)
 	}
-	return notes
+	return append(notes, f.leftoverNotes()...)
 }
 
 // newestFirst orders backups. Within one second, the present cluster's is newer than one from before a recover.
@@ -293,7 +453,7 @@ func (d backupDirectory) path(name string) string { return filepath.Join(string(
 func (d backupDirectory) entries(context.Context) (list []fs.FileInfo, err error) {
 	entries, err := os.ReadDir(string(d))
 	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), ".backup") {
+		if !strings.HasSuffix(strings.TrimSuffix(e.Name(), backupfiles.ManifestSuffix), ".backup") {
 			continue
 		}
 		if info, gone := os.Stat(d.path(e.Name())); gone == nil {
@@ -319,12 +479,15 @@ func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) 
 	return os.Rename(d.path(info.Name()), d.path(to))
 }
 
-func (d backupDirectory) remove(_ context.Context, name string) error { return os.Remove(d.path(name)) }
+func (d backupDirectory) Place() place.Place { return place.Dir(d) }
 
 // mountPoint gives the root of the file system that has path, or that would get it. It is empty if that cannot be found out.
 func mountPoint(path string) string {
 	if bucket.IsURL(path) {
 		return ""
+	}
+	if whole, err := setup.Absolute(path); err == nil {
+		path = whole
 	}
 	real, err := filepath.EvalSymlinks(path)
 	for errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path) {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"text/tabwriter"
 	"time"
 
@@ -30,6 +30,8 @@ type BackupPlan struct {
 	Dir   string // absolute, or the URL of a bucket; empty: it makes none
 	every realnet.Lifetime
 	keep  int
+
+	recipient string // the cluster's setting backup-recipient; empty: backups are not encrypted
 
 	own, cluster backupChoice
 	formerDir    string // own.dir before this start; it stays remembered while the new folder fails
@@ -53,6 +55,8 @@ func defaultBackupFolder(data string) string {
 	return cli.Either(cli.DirOf(data).Service, cli.ServiceBackups, filepath.Join(data, "backups"))
 }
 
+const clusterRecipient = "cluster-backup-recipient"
+
 // clusterBackups is the cluster's schedule, as changes for recallPlan.
 func clusterBackups(s chat.Settings) setup.Remembered {
 	return setup.Remembered{
@@ -68,6 +72,7 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	p := defaultPlan
 	p.own, p.formerDir = backupChoice{r["backups"], r["backup-every"], r["backup-keep"]}, old["backups"]
 	p.cluster = backupChoice{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
+	p.recipient = r[clusterRecipient]
 	switch {
 	case p.own.dir == setup.Off:
 	case p.own.dir != "":
@@ -95,7 +100,7 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 func (p BackupPlan) save(data string) error {
 	return setup.Remember(data, setup.Remembered{
 		"backups": p.own.dir, "backup-every": p.own.every, "backup-keep": p.own.keep,
-		"cluster-backup-every": p.cluster.every, "cluster-backup-keep": p.cluster.keep,
+		"cluster-backup-every": p.cluster.every, "cluster-backup-keep": p.cluster.keep, clusterRecipient: p.recipient,
 		"last-backup": p.last, "last-backup-folder": cli.Either(p.last == "", "", p.Dir), "backup-mount": p.mount,
 	})
 }
@@ -118,6 +123,7 @@ type Schedule struct {
 	given BackupPlan       // what the flags are parsed into
 	flags setup.Remembered // those that were given
 	backupState
+	leftovers atomic.Pointer[[]string] // see watchFormerFolders
 }
 
 // AddFlags declares the flags of serve for backups.
@@ -197,13 +203,19 @@ func (s *Schedule) Remember(data string) error {
 
 // Run makes backups of the server in data until ctx ends, and begins anew when the cluster's schedule changes. That server is
 // open, so a start that is refused changes no plan.
-func (s *Schedule) Run(ctx context.Context, data string, settings func() chat.Settings, log *slog.Logger) {
+func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server, log *slog.Logger) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { s.watchFormerFolders(ctx, data) })
+	wanted := func() setup.Remembered {
+		return clusterBackups(server.Settings()).With(setup.Remembered{clusterRecipient: server.BackupRecipient()})
+	}
 	for ctx.Err() == nil {
-		cluster := clusterBackups(settings())
+		cluster := wanted()
 		planned, end := context.WithCancel(ctx)
 		var following sync.WaitGroup
 		endIfChanged := func() {
-			if !maps.Equal(cluster, clusterBackups(settings())) {
+			if !maps.Equal(cluster, wanted()) {
 				end()
 			}
 		}
@@ -211,7 +223,7 @@ func (s *Schedule) Run(ctx context.Context, data string, settings func() chat.Se
 			_, _ = cli.ReadSettings(planned, data) // the backup reports a missing majority
 			endIfChanged()
 		}
-		following.Go(func() { s.follow(planned, data, s.flags.With(cluster), catchUp, log) })
+		following.Go(func() { s.follow(planned, data, s.flags.With(cluster), server.Settings, catchUp, log) })
 		for ; planned.Err() == nil; endIfChanged() {
 			select {
 			case <-time.After(time.Second):
@@ -224,11 +236,17 @@ func (s *Schedule) Run(ctx context.Context, data string, settings func() chat.Se
 }
 
 // follow carries out one plan.
-func (s *Schedule) follow(ctx context.Context, data string, changes setup.Remembered, catchUp func(), log *slog.Logger) {
+func (s *Schedule) follow(ctx context.Context, data string, changes setup.Remembered, settings func() chat.Settings, catchUp func(), log *slog.Logger) {
 	before, _ := recallPlan(data, nil)
 	plan, err := recallPlan(data, changes)
 	home, unknown := realnet.LoadHome(data)
-	err = errors.Join(err, unknown)
+	_, badKey := parseRecipients(plan.recipient)
+	err = errors.Join(err, unknown, badKey)
+	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
+		if err := rememberFormerFolder(data, before.Dir); err != nil {
+			log.Error("status will not name the backups that stay in this folder", "folder", before.Dir, "err", err)
+		}
+	}
 	if err == nil && plan.Dir == "" {
 		if err = plan.save(data); err != nil {
 			err = fmt.Errorf("they are off only until the next start: %w", err)
@@ -247,6 +265,7 @@ func (s *Schedule) follow(ctx context.Context, data string, changes setup.Rememb
 	default:
 		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every", plan.every.String(), "keep", plan.keep)
 		scheduler := newScheduler(data, home, plan, &s.backupState, log)
+		scheduler.settings = settings
 		if plan.own.dir == "" && plan.last == "" { // a server that joins begins with the settings that the cluster was founded with
 			scheduler.report()
 			if catchUp(); ctx.Err() != nil {
@@ -264,7 +283,9 @@ func newBackupSchedule(io cli.Stdio) *cobra.Command {
 		Short: "Show a server's backup schedule, and check its backups",
 		Long: "schedule shows where and how often the server in DIR makes backups, and checks each of them. It exits with 1 if\n" +
 			"there is a schedule but no good backup. The schedule comes from the cluster's settings backup-every and\n" +
-			"backup-keep, or from the server's own flags. parleyd serve --backups off ends it.",
+			"backup-keep, or from the server's own flags. parleyd serve --backups off ends it.\n\n" +
+			"A good backup is intact, and has all its files. schedule reads all files in a directory, and a sample in a bucket.\n" +
+			"It checks encrypted backups by their checksums, and needs no key.",
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
 	}
@@ -272,17 +293,24 @@ func newBackupSchedule(io cli.Stdio) *cobra.Command {
 	return cmd
 }
 
-func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
+// planOf returns the plan of the server in data, for a command.
+func planOf(data, command string) (home *realnet.Home, plan BackupPlan, err error) {
 	if data == "" {
-		return cli.Usage("backup schedule needs --data DIR")
+		return nil, plan, cli.Usage("%s needs --data DIR", command)
 	}
-	home, err := realnet.LoadHome(data)
-	if err != nil {
-		return cli.ExplainDataError(data, err)
+	if home, err = realnet.LoadHome(data); err != nil {
+		return nil, plan, cli.ExplainDataError(data, err)
 	}
-	plan, err := LastKnownPlan(data, nil)
+	if plan, err = LastKnownPlan(data, nil); err != nil {
+		return nil, plan, cli.Misconfigured(err, "")
+	}
+	return home, plan, nil
+}
+
+func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
+	home, plan, err := planOf(data, "backup schedule")
 	if err != nil {
-		return cli.Misconfigured(err, "")
+		return err
 	}
 	if plan.Dir == "" {
 		fmt.Fprintf(io.Out, "%s makes no backups; %s\n", realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.own.dir == setup.Off,
@@ -291,20 +319,32 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return nil
 	}
 	fmt.Fprintf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.Dir, plan.keep)
-	folder, now := newBackupFolder(plan.Dir, data, home), time.Now()
-	if err := folder.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	recipients, err := parseRecipients(plan.recipient)
+	if err != nil {
+		return err
+	} else if recipients != nil {
+		fmt.Fprintf(io.Out, "it encrypts them for %v\n", recipients)
+	}
+	folder := newBackupFolder(plan.Dir, data, home)
+	if err := folder.readAll(ctx, true); err != nil {
 		return err
 	}
-	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
+	t, now, remedy := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0), time.Now(), "parleyd status says why"
 	for _, b := range folder.files {
-		folder.read(ctx, b, now)
-		fmt.Fprintf(t, "%s\t%s\n", b.name, cmp.Or(b.fault(now), "good"))
+		good := "good"
+		if b.recipients != recipients.Fingerprint() {
+			good += cli.Either(b.recipients == "", ", but unencrypted", ", but encrypted for earlier keys")
+		}
+		if b.lacking.Files > 0 {
+			remedy = "delete the damaged copies, if any. The next backup copies missing files again; parleyd status says if it has no room for them"
+		}
+		fmt.Fprintf(t, "%s\t%s\n", b.name, cmp.Or(b.fault(now), good))
 	}
 	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
 		return err
 	}
 	if folder.newestGood(now) == nil {
-		return cli.Fail(cli.ExitNo, errors.New("there is no good backup"), "parleyd status says why")
+		return cli.Fail(cli.ExitNo, errors.New("there is no good backup"), remedy)
 	}
 	return nil
 }

@@ -14,8 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
 	"parley/realnet"
 )
 
@@ -30,6 +32,10 @@ type scheduler struct {
 	now    func() time.Time
 	create func(ctx context.Context, file string) error
 	free   func(path string) (bytes int64, known bool)
+
+	settings   func() chat.Settings
+	recipients *backupcrypt.Recipients // of the plan; nil: backups are not encrypted
+	sameDisk   bool                    // the folder is on the server's own disk
 
 	saved   BackupPlan // what the server's directory has
 	unsaved error      // why that is not the plan
@@ -57,6 +63,7 @@ const (
 
 	listBucket  = 10 * time.Minute // between two looks at a bucket
 	retryBucket = 30 * time.Second // the same after one that has failed
+	listCopies  = 6 * time.Hour    // between two listings of its files, which take up to 257 requests
 
 	serverRoom = 64 << 20 // bytes that a server wants free on its disk
 
@@ -68,7 +75,8 @@ const (
 
 func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
 	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.Dir, data, home), state: state, log: log, now: time.Now, free: realnet.FreeSpace}
-	s.create = s.runCreate
+	s.create, s.settings = s.runCreate, chat.DefaultSettings
+	s.recipients, _ = parseRecipients(plan.recipient) // follow has checked it
 	return s
 }
 
@@ -97,9 +105,10 @@ func (s *scheduler) step(ctx context.Context) {
 	s.report()
 	now := s.now()
 	last, name := s.folder.find(s.plan.last), s.folder.nameAt(now)
-	due := !last.good(now) || last.prefix != s.folder.prefix || now.Sub(last.at) >= time.Duration(s.plan.every)
+	due := !last.intact(now) || last.prefix != s.folder.prefix || now.Sub(last.at) >= time.Duration(s.plan.every) ||
+		last.recipients != s.recipients.Fingerprint()
 	if due && s.blocked == nil && !now.Before(s.retryAt) && name != s.plan.last && s.folder.find(name) == nil {
-		s.attempt(ctx, name, s.plan.last != "" && !last.good(now))
+		s.attempt(ctx, name, s.plan.last != "" && !last.intact(now))
 	}
 }
 
@@ -118,7 +127,7 @@ func (s *scheduler) lookAtBucket(ctx context.Context) {
 
 // look finds out what the folder holds, and what has become of the latest backup.
 func (s *scheduler) look(ctx context.Context) {
-	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.good(s.now()) })
+	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.intact(s.now()) })
 	done := s.expect(0, s.plan.Dir+" does not answer")
 	listed := s.folder.list(ctx)
 	done()
@@ -131,9 +140,11 @@ func (s *scheduler) look(ctx context.Context) {
 		return
 	}
 	defer s.expect(0, s.plan.Dir+" does not answer")()
+	s.folder.findLeftovers(ctx, s.recipients != nil)
+	s.sameDisk = onServersDisk(s.plan.Dir, s.data)
 	now := s.now()
 	for _, b := range before {
-		if why := s.folder.find(b.name).fault(now); why != "" && b.name != s.plan.last {
+		if why := s.folder.find(b.name).damage(now); why != "" && b.name != s.plan.last {
 			s.log.Warn("an earlier backup is lost", "file", s.folder.path(b.name), "why", why)
 		}
 	}
@@ -144,7 +155,7 @@ func (s *scheduler) look(ctx context.Context) {
 		s.plan.last = b.name
 	}
 	mount, blocked := mountPoint(s.plan.Dir), error(nil)
-	if why := s.folder.find(s.plan.last).fault(now); why == "" {
+	if why := s.folder.find(s.plan.last).damage(now); why == "" {
 		s.plan.mount = mount
 		if s.lost.name == s.plan.last { // it is back
 			s.lost, s.failed = backupLoss{}, nil
@@ -247,25 +258,25 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 		s.failed = fmt.Errorf("old backups pile up: %w", err)
 		s.log.Error("an old backup cannot be deleted", "err", err)
 	}
+	s.folder.findLeftovers(ctx, s.recipients != nil)
+	s.folder.probeDeletion(ctx)
 	s.sweepFiles(ctx)
 	s.lookAtFiles(ctx)
 	s.report()
 	s.log.Info("backup made and verified", "file", s.folder.path(name))
 }
 
-// leavesRoom keeps a backup in the default folder from filling the server's own disk: the server would refuse messages.
-// A backup for a bucket is made on that disk, too.
+// leavesRoom keeps a backup from filling the server's own disk: the server would refuse files, and then messages.
+// A backup that is encrypted, or goes to a bucket, is verified on that disk too.
 func (s *scheduler) leavesRoom() error {
 	free, known := s.free(s.data)
 	needed := 4*DirSize(filepath.Join(s.data, "store")) + serverRoom
-	if s.folder.inBucket() && known && free < needed {
-		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it goes to the bucket. Make room",
-			s.data, cli.Size(free).Rounded(), cli.Size(needed).Rounded())
+	if (s.folder.inBucket() || s.recipients != nil) && known && free < needed {
+		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it %s. Make room",
+			s.data, cli.Size(free).Rounded(), cli.Size(needed).Rounded(), cli.Either(s.folder.inBucket(), "goes to the bucket", "is encrypted"))
 	}
-	if s.plan.own.dir != "" {
-		return nil
-	}
-	if !known || free >= needed || mountPoint(s.plan.Dir) != mountPoint(s.data) {
+	free, known = s.free(mountPoint(s.plan.Dir))
+	if needed += serverRoom; !known || free >= needed || !s.sameDisk {
 		return nil
 	}
 	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Make room, "+
@@ -281,7 +292,7 @@ func (s *scheduler) confirm(ctx context.Context, name string) error {
 	if b != nil {
 		s.folder.read(ctx, b, s.now())
 	}
-	if why := b.fault(s.now()); why != "" {
+	if why := b.damage(s.now()); why != "" {
 		return fmt.Errorf("%s was written, but %s", s.folder.path(name), why)
 	}
 	return nil
@@ -294,7 +305,11 @@ func (s *scheduler) runCreate(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, self, "backup", "create", "--data="+s.data, "--scheduled", "--", file)
+	args := []string{"backup", "create", "--data=" + s.data, "--scheduled"}
+	if s.recipients != nil {
+		args = append(args, "--recipient="+s.recipients.String())
+	}
+	cmd := exec.CommandContext(ctx, self, append(args, "--", file)...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, time.Second // it removes its files
 	said, err := cmd.CombinedOutput()
 	if err == nil {
@@ -364,13 +379,18 @@ func (s *scheduler) report() {
 	}
 	switch lost := s.folder.path(s.lost.name) + " is lost: " + s.lost.why; {
 	case s.lost.name == "":
-	case !last.good(now):
+	case !last.intact(now):
 		r.problems = append(r.problems, lost)
 	case s.lost.folder:
 		r.problems = append(r.problems, "the earlier backups in "+s.plan.Dir+" are gone, and a new one was made. Check that this is the right disk. "+
 			"This warning ends with the next backup or restart")
 	case s.folder.find(s.lost.name) == nil: // else the folder's notes cover it
 		r.notes = append(r.notes, lost+". A new one was made")
+	}
+	if s.sameDisk { // also after a replacement or a restore, which forget --backups
+		r.notes = append(r.notes, "they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket")
+	} else if s.folder.inBucket() && s.recipients == nil {
+		r.notes = append(r.notes, "whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them")
 	}
 	if s.files.problem != "" {
 		r.problems = append(r.problems, s.files.problem)

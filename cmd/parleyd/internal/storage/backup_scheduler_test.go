@@ -333,7 +333,7 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 // A backup in the default folder does not take the last room on the server's disk.
 func TestDefaultFolderLeavesRoomForTheServer(t *testing.T) {
 	t.Parallel()
-	n, free := newNights(t), int64(serverRoom-1)
+	n, free := newNights(t), int64(2*serverRoom-1)
 	n.start(t.TempDir(), clusterBackups(chat.Settings{BackupEverySec: 3600}))
 	n.free = func(string) (int64, bool) { return free, true }
 	n.pass(time.Second)

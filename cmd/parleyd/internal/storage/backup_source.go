@@ -111,6 +111,9 @@ func (c *creation) noAnswer(home *realnet.Home, why string) error {
 	if c.scratch != "" {
 		alone += " --scratch " + shell.Path(c.scratch)
 	}
+	if c.recipients != nil {
+		alone += " --recipient " + c.recipients.String()
+	}
 	return cli.Fail(cli.ExitNobody, fmt.Errorf("no backup was made: %s %s", realnet.NodeName(home.ID), why),
 		"to back up what this server alone has, while it runs:  "+alone+" --alone")
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,7 +70,7 @@ func tryBucket(ctx context.Context, data, url string, write bool) error {
 	defer stop()
 	problem, err := realnet.TryBucket(ctx, data, url, write)
 	if err == nil && problem != "" {
-		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)), "nothing was changed. "+credentialsAdvice(data))
+		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)), "nothing was changed"+cli.Either(bucket.AboutCredentials(problem), ". "+credentialsAdvice(data), ""))
 	}
 	return cli.ExplainCallError(data, err)
 }
@@ -111,6 +112,9 @@ func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool)
 	if o.Bucket.URL != "" && o.Bucket.URL != url {
 		fmt.Fprintf(io.Err, "keep %s until all have moved. Its objects are not deleted\n", o.Bucket.Place())
 	}
+	if ownFiles(ctx, data).GetBucketKeepsDeleted() {
+		fmt.Fprintln(io.Err, "warning:", status.KeptFilesWarning)
+	}
 	if len(home.Servers()) > 1 {
 		fmt.Fprintln(io.Err, "only this server was tried, and all need credentials. "+credentialsAdvice(data))
 	}
@@ -150,8 +154,10 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 			cli.DirOf(data).Command("parleyd confirm-restore"))
 	}
 	keys, _ := realnet.ReadKeys(data) // without them the servers tell no details
-	if !status.AskWithKeys(ctx, status.AddressesOf(home), keys).PrintBucket(io.Out) {
-		return cli.Fail(cli.ExitNo, errors.New("not all servers can use the bucket"), credentialsAdvice(data))
+	if v := status.AskWithKeys(ctx, status.AddressesOf(home), keys); !v.PrintBucket(io.Out) {
+		needsKey := slices.ContainsFunc(v.Members, func(m status.MemberView) bool { return m.Files != nil && bucket.AboutCredentials(m.Files.BucketError) })
+		return cli.Fail(cli.ExitNo, errors.New("not all servers can use the bucket"),
+			cli.Either(needsKey, credentialsAdvice(data), "correct the cause above, and they go on by themselves"))
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"parley/cmd/internal/place"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -33,14 +34,27 @@ func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Hom
 		return cli.Fail(cli.ExitUsage, errors.New("backup create writes a file"), "only a schedule writes to a bucket: start the server once with --backups URL")
 	}
 	folder, name := at.Split()
-	to, work := bucket.Open(folder, bucket.CredentialsOf(c.data)), filepath.Join(c.data, ".backup-work")
-	_ = os.RemoveAll(work) // what kill -9 has left. If that fails, the next step tells why
-	if err := os.Mkdir(work, 0o700); err != nil {
-		return err
+	to := bucket.Open(folder, bucket.CredentialsOf(c.data))
+	shared := backupfiles.Folder{Place: to.Place(), Owner: backupPrefix(home), Recheck: sampleOf}
+	return c.inServerDirectory(func(work string) error {
+		return c.create(ctx, io, home, work, func(draft string, b *backup.Backup) error {
+			return c.share(ctx, b, draft, work, shared, name, func(file string) error { return uploadBackup(ctx, to, name, file) })
+		})
+	})
+}
+
+const keptBackupsWarning = "the bucket keeps deleted objects as old versions, so pruned backups stay there. " + status.KeptVersionsRemedy
+
+// probeDeletion lets a bucket show whether it keeps what is deleted, long before the first backup is pruned.
+func (f *backupFolder) probeDeletion(ctx context.Context) {
+	if name := "parley-probe-" + f.prefix + "delete"; f.inBucket() && f.Place().Put(ctx, name, 1, strings.NewReader("x")) == nil {
+		_ = f.Place().Remove(ctx, name) // pruning reports a key that may not delete
 	}
-	defer os.RemoveAll(work)
-	shared := backupfiles.Folder{Place: to.Place(), Owner: backupPrefix(home)}
-	return c.toShared(ctx, io, home, work, shared, name, func(draft string) error { return uploadBackup(ctx, to, name, draft) })
+}
+
+func (f *backupFolder) keepsDeleted() bool {
+	b, is := f.backupStorage.(backupBucket)
+	return is && b.KeepsDeleted()
 }
 
 func uploadBackup(ctx context.Context, to *bucket.Bucket, name, draft string) error {
@@ -63,7 +77,7 @@ func uploadBackup(ctx context.Context, to *bucket.Bucket, name, draft string) er
 	return to.Put(ctx, name, info.Size(), f)
 }
 
-// withBucketBackup is withBackup for a URL. The backup is kept in scratch meanwhile. Credentials are the environment's.
+// withBucketBackup is withBackup for a URL. The backup is kept in scratch meanwhile.
 func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.Backup) error) error {
 	at, err := bucket.Parse(url)
 	if err != nil {
@@ -75,7 +89,7 @@ func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.
 	}
 	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
 		kept := filepath.Join(own, "backup")
-		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf("")), name, kept); {
+		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data)), name, kept); {
 		case errors.Is(err, fs.ErrNotExist):
 			return nameABackup(ctx, folder, fmt.Errorf("there is no backup %s", at))
 		case err != nil:
@@ -110,7 +124,7 @@ func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string)
 
 // nameABackup fails, and lists the newest backups of a folder. It chooses none: all founders must begin with the same.
 func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
-	entries, err := backupBucket{bucket.Open(folder, bucket.CredentialsOf(""))}.entries(ctx)
+	entries, err := backupBucket{bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data))}.entries(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,18 +170,11 @@ func (b backupBucket) readHead(ctx context.Context, info fs.FileInfo) (backup.He
 }
 
 func (b backupBucket) rename(ctx context.Context, info fs.FileInfo, to string) error {
-	r, err := b.Get(ctx, info.Name())
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	if err := b.Put(ctx, to, info.Size(), r); err != nil {
+	if err := copyWithin(ctx, b.Place(), info.Name(), to, info.Size()); err != nil {
 		return err
 	}
 	return b.Remove(ctx, info.Name())
 }
-
-func (b backupBucket) remove(ctx context.Context, name string) error { return b.Remove(ctx, name) }
 
 // objectInfo shows an object as a regular file.
 type objectInfo struct{ entry place.Entry }

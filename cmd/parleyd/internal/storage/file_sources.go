@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -80,27 +81,27 @@ func (s *fileSources) addFailed(name string, err error) {
 }
 
 // addBackup adds what a backup holds, or the folder beside it. file is what it was opened from.
-func (s *fileSources) addBackup(file string, b *backup.Backup) error {
+func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Backup) error {
 	switch {
 	case b.Contents != backup.Beside:
 		s.list = append(s.list, backupfiles.InBackup("the backup", b))
 	case bucket.IsURL(file):
-		return s.addBackupBucket(file)
+		return s.addBackupBucket(ctx, file)
 	case file != "-":
 		if real, err := filepath.EvalSymlinks(file); err == nil && !cli.Exists(filepath.Dir(file), backupfiles.FolderName) {
 			file = real
 		}
-		s.addFolder(filepath.Join(filepath.Dir(file), backupfiles.FolderName))
+		s.addFolder(ctx, filepath.Join(filepath.Dir(file), backupfiles.FolderName))
 	}
 	return nil
 }
 
-func (s *fileSources) addFolder(dir string) {
-	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""))
+func (s *fileSources) addFolder(ctx context.Context, dir string) {
+	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""), backupfiles.EncryptedInFolder(dir, place.Dir(dir), "", accessOf(ctx).identities))
 }
 
 // addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files beside them.
-func (s *fileSources) addBackupBucket(url string) error {
+func (s *fileSources) addBackupBucket(ctx context.Context, url string) error {
 	at, err := bucket.Parse(url)
 	if err != nil {
 		return cli.Usage("%v", err)
@@ -109,7 +110,23 @@ func (s *fileSources) addBackupBucket(url string) error {
 		at = folder
 	}
 	p := bucket.Open(at, bucket.CredentialsOf(s.data)).Place()
-	s.list = append(s.list, backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get))
+	keys := accessOf(ctx).identities
+	both := backupfiles.Sources{
+		backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get),
+		backupfiles.EncryptedInFolder(at.String(), p, backupfiles.FolderName, keys),
+	}
+	if keys != nil { // each miss costs two requests
+		slices.Reverse(both)
+	}
+	s.list = append(s.list, both...)
+	return mustHaveKey(ctx, at.String(), p)
+}
+
+// mustHaveKey fails before any work if all backups in a place need a key that was not given.
+func mustHaveKey(ctx context.Context, name string, p place.Place) error {
+	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
+		return keyError(name, err)
+	}
 	return nil
 }
 
@@ -130,7 +147,7 @@ func (s *fileSources) addNamed(ctx context.Context, names []string) error {
 
 func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 	if bucket.IsURL(name) {
-		return s.addBackupBucket(name)
+		return s.addBackupBucket(ctx, name)
 	}
 	info, err := os.Stat(name)
 	if err != nil {
@@ -139,17 +156,20 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 	if info.IsDir() {
 		for _, folder := range []string{backupfiles.FolderName, "files", filepath.Join("backups", backupfiles.FolderName), "."} {
 			if cli.Exists(name, folder) {
-				s.addFolder(filepath.Join(name, folder))
+				s.addFolder(ctx, filepath.Join(name, folder))
 			}
 		}
-		return nil
+		if !cli.Exists(name, backupfiles.FolderName) {
+			return nil
+		}
+		return mustHaveKey(ctx, name, place.Dir(name))
 	}
 	b, done, err := openBackup(ctx, name, name)
 	if err != nil {
 		return err
 	}
 	s.closers = append(s.closers, done)
-	return s.addBackup(name, b)
+	return s.addBackup(ctx, name, b)
 }
 
 // fileTally is what has become of the files that a command wanted.

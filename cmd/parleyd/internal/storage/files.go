@@ -229,6 +229,7 @@ func newFilesImport(io cli.Stdio, data *string) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&scratch, "scratch", "", "`DIR` for a copy of the store of a server that has crashed (default the system's temporary directory)")
+	IdentityFlag(cmd, io)
 	return cmd
 }
 

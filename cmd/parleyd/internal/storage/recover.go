@@ -61,6 +61,7 @@ func RecoverCommand(std cli.Stdio) *cobra.Command {
 	fl.BoolVar(&r.trial, "trial", false, "DIR is a copy, and this is a drill: the new cluster never stops the old servers")
 	fl.BoolVar(&r.damaged, "damaged", false, "keep the data that is intact, and list the rest (default if the store is found damaged)")
 	sourcesFlag(cmd, &r.sources)
+	IdentityFlag(cmd, std)
 	return cmd
 }
 
@@ -180,6 +181,9 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 		return nil
 	}
 	changes := setup.Remembered{spareEarlier: "yes"}
+	if r.trial { // its status must not offer to delete the original's backups
+		_ = os.Remove(filepath.Join(r.data, formerFoldersFile))
+	}
 	if plan, _ := recallPlan(r.data, nil); isCopy && plan.Dir != "" && plan.own.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
 		fmt.Fprintf(&r.report, "the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.Dir)

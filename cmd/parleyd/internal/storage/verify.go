@@ -44,6 +44,7 @@ func VerifyCommand(io cli.Stdio) *cobra.Command {
 	cli.DataFlag(cmd.Flags(), &v.data, cli.ThisServer)
 	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log, and compare the result with the rows")
 	cmd.Flags().StringVar(&v.since, "since", "", "replay the log from the backup in `FILE`; implies --deep")
+	IdentityFlag(cmd, io)
 	ScratchFlag(cmd, &v.scratch, "the system's temporary directory")
 	return cmd
 }

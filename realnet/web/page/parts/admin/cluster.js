@@ -35,6 +35,7 @@ import { duration, showRows, tag } from './elements.js';
  * @property {string} space
  * @property {number} free_bytes
  * @property {Backups} [backups]
+ * @property {string[]} [leftover_backups]
  * @property {import('./files.js').Copies} [files]
  */
 
@@ -146,15 +147,15 @@ function describeWebPush({ server, off, unconfirmed, subscriptions, waiting, ser
 
 /** @param {Server[]} members @returns {Fact[]} */
 function describeBackups(members) {
-  if (!members.some((m) => m.backups)) {
+  if (!members.some((m) => m.backups || m.leftover_backups)) {
     const title = members.some((m) => m.state === 'down') ? 'No server that is up makes backups' : 'No server makes backups';
     return [{ title, lines: ['Turn them on under Settings, with “Time between backups”.'] }];
   }
-  return members.map(({ id, state, backups: b }) => {
-    if (!b) return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It makes no backups.'] };
+  return members.map(({ id, state, backups: b, leftover_backups: leftovers = [] }) => {
+    if (!b) return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It makes no backups.', ...leftovers] };
     const last = b.age_ms < 0 ? 'There is no good backup yet.' : `The last good one is ${duration(b.age_ms)} old.`;
     const bad = b.error ? 'Failing' : b.age_ms > 2 * b.every_ms && 'Overdue';
-    return { title: id, lines: [`${last} One is due every ${duration(b.every_ms).replace(/^1 /, '')}.`, b.error, ...b.notes ?? []], bad };
+    return { title: id, lines: [`${last} One is due every ${duration(b.every_ms).replace(/^1 /, '')}.`, b.error, ...b.notes ?? [], ...leftovers], bad };
   });
 }
 

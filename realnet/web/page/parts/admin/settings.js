@@ -61,6 +61,7 @@ const WORDS = {
   'Backups': {
     'backup-every': ['Time between backups', 'How often each server makes one: 1d is daily, 6h every six hours, off never. A server’s own schedule wins.'],
     'backup-keep': ['Backups to keep', 'How many each server keeps. It deletes older ones.'],
+    'backup-recipient': ['Encryption', 'The public keys for which backups are encrypted. Without one of the secret keys, nobody can restore them. Only an operator can change this.'],
   },
   'Other': {
     'lease': ['Time until offline', 'For how many seconds a silent device still counts as in use.'],
@@ -75,7 +76,7 @@ const CHOICES = {
   'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
   'auth=password': 'Needed', 'auth=open': 'None',
   'take-back=day': 'For a day', 'take-back=always': 'At any age', 'edit=day': 'For a day', 'edit=always': 'At any age',
-  'push=on': 'On', 'push=off': 'Off',
+  'push=on': 'On', 'push=off': 'Off', 'backup-recipient=off': 'Off',
 };
 
 /** @param {string} digits */

@@ -1,0 +1,93 @@
+package backupcrypt
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"filippo.io/age"
+
+	"parley/cmd/internal/textio"
+)
+
+// Magic begins every encrypted file.
+const Magic = "age-encryption.org/"
+
+// IsEncrypted reports whether a file that begins with these bytes is encrypted.
+func IsEncrypted(start []byte) bool { return bytes.HasPrefix(start, []byte(Magic)) }
+
+// Why an encrypted file does not open.
+var (
+	ErrNoKey    = errors.New("it is encrypted, and needs --identity FILE")
+	ErrWrongKey = errors.New("it is encrypted for another key than --identity has")
+)
+
+// LacksKey reports whether err says that the right key was not given.
+func LacksKey(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err, ErrWrongKey) }
+
+// Identities are secret keys.
+type Identities []age.Identity
+
+// ReadIdentities reads a file that age-keygen has written, also after an editor has saved it in another encoding.
+func ReadIdentities(r io.Reader) (keys Identities, err error) {
+	data, err := io.ReadAll(io.LimitReader(r, 64<<10))
+	if err != nil {
+		return nil, err
+	}
+	if IsEncrypted(data) || bytes.Contains(data, []byte("BEGIN AGE ENCRYPTED FILE")) {
+		return nil, errors.New("it is encrypted itself. If it is a key with a passphrase, pipe age -d FILE into --identity -")
+	}
+	text, err := textio.ASCII(data)
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		if strings.HasPrefix(line, "age1") {
+			return nil, fmt.Errorf("line %d is a public key, which cannot decrypt", i+1)
+		}
+		key, err := age.ParseIdentities(strings.NewReader(line))
+		if err != nil {
+			return nil, fmt.Errorf("line %d is no secret key of age, or is mistyped", i+1)
+		}
+		keys = append(keys, key...)
+	}
+	if len(keys) == 0 {
+		return nil, errors.New("it has no key")
+	}
+	return keys, nil
+}
+
+// Decrypt returns the bytes of an encrypted file. The reader fails where the file is damaged or cut short.
+func (keys Identities) Decrypt(r io.Reader) (io.Reader, error) {
+	plain, err := age.Decrypt(r, keys.own()...)
+	return plain, keys.explain(err)
+}
+
+// DecryptAt is Decrypt for a file that is read where it lies. The file's end must be intact.
+func (keys Identities) DecryptAt(r io.ReaderAt, size int64) (*io.SectionReader, error) {
+	plain, size, err := age.DecryptReaderAt(r, size, keys.own()...)
+	if err != nil {
+		return nil, keys.explain(err)
+	}
+	return io.NewSectionReader(plain, 0, size), nil
+}
+
+// own returns a copy for one call, because age sorts it.
+func (keys Identities) own() Identities { return append(Identities(nil), keys...) }
+
+func (keys Identities) explain(err error) error {
+	switch _, wrong := errors.AsType[*age.NoIdentityMatchError](err); {
+	case err == nil:
+		return nil
+	case len(keys) == 0:
+		return ErrNoKey
+	case wrong:
+		return ErrWrongKey
+	}
+	return fmt.Errorf("it is damaged or cut short: %w", err)
+}

@@ -1,0 +1,104 @@
+// Package backupcrypt encrypts backups and their files with age, and reads the keys for that. As in age, a recipient is a public key,
+// and an identity is its secret key. No error repeats a key, because people mix the two up.
+package backupcrypt
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+)
+
+// Setting is the name of the cluster's setting that has the recipients of scheduled backups.
+const Setting = "backup-recipient"
+
+// LostKeyWarning is what everybody who encrypts a backup must know.
+const LostKeyWarning = "warning: if you lose the secret key, you lose these backups: nobody can restore them. Keep it in two places, away from the servers"
+
+// Recipients are public keys. The secret key of any one decrypts what is encrypted for them.
+type Recipients struct {
+	text      string // sorted, with commas
+	keys      []age.Recipient
+	emptySize int64 // of an encrypted empty file
+}
+
+// ParseRecipients reads keys with commas or spaces between them. It takes only X25519 keys, which every version of age knows.
+func ParseRecipients(text string) (*Recipients, error) {
+	if IsSecret(text) {
+		return nil, errors.New("that is the secret key, which no server may hold. Give the public key: age-keygen -y FILE prints it")
+	}
+	words := strings.Fields(strings.NewReplacer(",", " ", "\ufeff", "").Replace(text))
+	if len(words) == 0 {
+		return nil, errors.New("it is empty. Give a public key: age-keygen -y FILE prints it")
+	}
+	words = slices.Compact(slices.Sorted(slices.Values(words)))
+	r := &Recipients{text: strings.Join(words, ",")}
+	for _, word := range words {
+		key, err := age.ParseX25519Recipient(word)
+		if err != nil {
+			return nil, errors.New("a key is mistyped, or of another kind. A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it")
+		}
+		r.keys = append(r.keys, key)
+	}
+	var empty bytes.Buffer
+	if err := r.Encrypt(&empty, func(io.Writer) error { return nil }); err != nil {
+		return nil, err
+	}
+	r.emptySize = int64(empty.Len())
+	return r, nil
+}
+
+// IsSecret reports whether a text has a secret key in it.
+func IsSecret(text string) bool { return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-1") }
+
+// String returns the keys in their one spelling. It is empty for nil.
+func (r *Recipients) String() string {
+	if r == nil {
+		return ""
+	}
+	return r.text
+}
+
+// Hash returns a hash that only somebody who knows the recipients can compute. Encrypted files do not reveal them.
+func (r *Recipients) Hash(data []byte) [sha256.Size]byte {
+	mac := hmac.New(sha256.New, []byte(r.text))
+	mac.Write(data)
+	return [sha256.Size]byte(mac.Sum(nil))
+}
+
+// Fingerprint tells sets of recipients apart without revealing them. It is empty for nil.
+func (r *Recipients) Fingerprint() string {
+	if r == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.8x", r.Hash(nil))
+}
+
+// Encrypt writes to w, encrypted, what write produces. If write fails, the output has no valid end.
+func (r *Recipients) Encrypt(w io.Writer, write func(io.Writer) error) error {
+	plain, err := age.Encrypt(w, r.keys...)
+	if err != nil {
+		return err
+	}
+	if err := write(plain); err != nil {
+		return err
+	}
+	return plain.Close()
+}
+
+// EncryptReader returns the encrypted form of what plain has.
+func (r *Recipients) EncryptReader(plain io.Reader) (io.Reader, error) {
+	return age.EncryptReader(plain, r.keys...)
+}
+
+// Size returns how long so many bytes are once they are encrypted. A bucket must know that before the upload.
+func (r *Recipients) Size(plain int64) int64 {
+	const chunk, tag = 64 << 10, 16 // see age-encryption.org/v1
+	return r.emptySize + plain + max(plain-1, 0)/chunk*tag
+}

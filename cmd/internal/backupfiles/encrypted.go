@@ -1,0 +1,219 @@
+package backupfiles
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/cmd/internal/backupcrypt"
+	"parley/cmd/internal/place"
+	"parley/core/chat"
+)
+
+// Encrypted backups share encrypted copies of their files. Such a copy is named by the file's id and a hash that depends on the
+// recipients. So new recipients get new copies, and whoever keeps the folder cannot recognize a file by its SHA-256.
+
+const encryptedSuffix = ".age"
+
+// copyOf returns the key and size that f has in the folder.
+func (d Folder) copyOf(f chat.File) chat.File {
+	if d.Recipients != nil {
+		f.Sum, f.Size = d.Recipients.Hash([]byte(f.Key().String())), d.Recipients.Size(f.Size)
+	}
+	return f
+}
+
+// put stores a copy of f.
+func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTable) error {
+	if d.Recipients == nil {
+		return d.Place.Put(ctx, nameOf(FolderName, f.Key()), f.Size, r)
+	}
+	r, err := d.Recipients.EncryptReader(r)
+	if err != nil {
+		return err
+	}
+	c, sum := d.copyOf(f), new(Checksum)
+	if err = d.Place.Put(ctx, nameOf(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum)); err == nil {
+		known.add(c.Key(), sum.CRC)
+	}
+	return err
+}
+
+// fullReader fills each buffer. The chunks of age are 16 bytes too long for whole pages, and writing parts of pages is slow.
+type fullReader struct{ io.Reader }
+
+func (r fullReader) Read(p []byte) (n int, err error) {
+	for more := 0; n < len(p) && err == nil; n += more {
+		more, err = r.Reader.Read(p[n:])
+	}
+	return n, err
+}
+
+// crcTable has the checksums that encrypted copies may have. A copy has none if its server crashed before it wrote the manifest.
+type crcTable struct {
+	adding sync.Mutex
+	of     map[chat.FileKey][]uint32
+}
+
+func (t *crcTable) add(key chat.FileKey, crcs ...uint32) {
+	t.adding.Lock()
+	defer t.adding.Unlock()
+	for _, crc := range crcs {
+		if !slices.Contains(t.of[key], crc) {
+			t.of[key] = append(t.of[key], crc)
+		}
+	}
+}
+
+// readCRCs collects the checksums from the manifests of all servers.
+func (d Folder) readCRCs(ctx context.Context, have listing) (*crcTable, error) {
+	known := &crcTable{of: map[chat.FileKey][]uint32{}}
+	if len(have.encrypted) == 0 {
+		return known, nil
+	}
+	entries, err := d.Place.List(ctx, "")
+	for _, e := range entries {
+		name, is := strings.CutSuffix(e.Name, ManifestSuffix)
+		if !is {
+			continue
+		}
+		m, err := d.readManifest(ctx, name)
+		if errors.Is(err, ErrNoManifest) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		for _, f := range m.Files {
+			key, _ := chat.ParseFileKey(f.Key) // decodeManifest has checked it
+			known.add(key, f.CRCs...)
+		}
+	}
+	return known, err
+}
+
+func (d Folder) writeManifest(ctx context.Context, name string, files []chat.File, known *crcTable) error {
+	m := d.Manifest
+	m.Recipients = d.Recipients.Fingerprint()
+	for _, f := range files {
+		c := d.copyOf(f)
+		m.Files = append(m.Files, manifestFile{c.Key().String(), c.Size, f.State == chat.FileLost, known.of[c.Key()]})
+	}
+	text := m.encode()
+	return d.Place.Put(ctx, name+ManifestSuffix, int64(len(text)), bytes.NewReader(text))
+}
+
+// matches reports whether an encrypted copy can be read, and has one of the checksums.
+func (d Folder) matches(ctx context.Context, name string, crcs []uint32) bool {
+	r, err := d.Place.Get(ctx, name)
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	got, err := checksumOf(ctx, r)
+	return err == nil && slices.Contains(crcs, got.CRC)
+}
+
+// CheckKeys fails if the place has backups, and all of them need other keys.
+func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err error) {
+	entries, _ := d.Place.List(ctx, "") // the search for each file reports that
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name, ".backup") {
+			continue
+		}
+		err = d.withStart(ctx, e.Name, func(start []byte, all io.Reader) (err error) {
+			if backupcrypt.IsEncrypted(start) {
+				_, err = keys.Decrypt(all)
+			}
+			return err
+		})
+		if !backupcrypt.LacksKey(err) {
+			return nil
+		}
+	}
+	return err
+}
+
+// EncryptedInFolder is InFolder for encrypted copies. It finds them by their ids, because it does not know all recipients.
+func EncryptedInFolder(name string, p place.Place, folder string, keys backupcrypt.Identities) Source {
+	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{}, names: map[chat.FileID][]string{}}
+	return Source{name, s.get}
+}
+
+type encryptedSource struct {
+	place  place.Place
+	folder string
+	keys   backupcrypt.Identities
+
+	mu     sync.Mutex
+	listed map[string]bool // the subfolders that names covers
+	names  map[chat.FileID][]string
+
+	failed   error // the latest failure of a listing: a dead bucket must not cost a wait for each file
+	failedAt time.Time
+}
+
+func (s *encryptedSource) candidates(ctx context.Context, f chat.File) ([]string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failed != nil && time.Since(s.failedAt) < remotePause {
+		return nil, s.failed
+	}
+	if part := path.Dir(nameOf(s.folder, f.Key())); !s.listed[part] {
+		entries, err := s.place.List(ctx, part)
+		if err != nil {
+			s.failed, s.failedAt = err, time.Now()
+			return nil, err
+		}
+		s.listed[part] = true
+		for _, e := range entries {
+			name, encrypted := strings.CutSuffix(e.Name, encryptedSuffix)
+			if key, ok := chat.ParseFileKey(name); ok && encrypted {
+				s.names[key.ID] = append(s.names[key.ID], path.Join(part, e.Name))
+			}
+		}
+	}
+	return s.names[f.ID], nil
+}
+
+// get reads a copy twice if the id has several: they may be for other keys, or of another cluster's file.
+func (s *encryptedSource) get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
+	names, err := s.candidates(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	why := fs.ErrNotExist
+	for i, name := range names {
+		r, err := s.open(ctx, name)
+		if len(names) == 1 {
+			return r, err
+		}
+		if err == nil {
+			if err = errors.Join(Discard(ctx, f, newChecked(ctx, f, r)), r.Close()); err == nil {
+				return s.open(ctx, name)
+			}
+		}
+		if i == 0 || backupcrypt.LacksKey(why) {
+			why = err
+		}
+	}
+	return nil, why
+}
+
+func (s *encryptedSource) open(ctx context.Context, name string) (io.ReadCloser, error) {
+	raw, err := s.place.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.keys.Decrypt(raw)
+	if err != nil {
+		return nil, errors.Join(err, raw.Close())
+	}
+	return readCloser{r, raw}, nil
+}

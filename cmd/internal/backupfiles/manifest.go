@@ -1,0 +1,192 @@
+package backupfiles
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"time"
+
+	"parley/cmd/internal/backupcrypt"
+	"parley/core/chat"
+	"parley/realnet/backup"
+)
+
+// ManifestSuffix follows a backup's name in that of its manifest.
+const ManifestSuffix = ".manifest"
+
+// Manifest is what servers must know of an encrypted backup to check and prune it without the key. It is not encrypted, and no
+// restore needs it. It is stored as a line of JSON and a line with the SHA-256 of that, before the backup is published.
+type Manifest struct {
+	Cluster    string    `json:"cluster"`
+	Node       string    `json:"node"`
+	Taken      time.Time `json:"taken"`
+	Index      uint64    `json:"index"`
+	Recipients string    `json:"recipients"` // their fingerprint
+	Checksum
+	Files []manifestFile `json:"files"`
+}
+
+// manifestFile describes the encrypted copy of a file.
+type manifestFile struct {
+	Key  string `json:"key"`
+	Size int64  `json:"size"`
+	Lost bool   `json:"lost,omitempty"`
+	// CRCs has that of each good copy that was written. Servers may write one at the same time, and no two encryptions are equal.
+	CRCs []uint32 `json:"crc32c,omitempty"`
+}
+
+// Checksum describes the encrypted bytes that are written to it. It finds decay; age finds deliberate changes when it decrypts.
+type Checksum struct {
+	Start []byte `json:"start"` // the first bytes, which are partly random, and so identify the file
+	Size  int64  `json:"size"`
+	CRC   uint32 `json:"crc32c"`
+}
+
+const startSize = 64
+
+// Write implements io.Writer.
+func (c *Checksum) Write(p []byte) (int, error) {
+	c.Start = append(c.Start, p[:min(len(p), startSize-len(c.Start))]...)
+	c.Size, c.CRC = c.Size+int64(len(p)), crc32.Update(c.CRC, crc32.MakeTable(crc32.Castagnoli), p)
+	return len(p), nil
+}
+
+// Compare reads r to its end, and returns ErrDamaged if it has other bytes.
+func (c *Checksum) Compare(ctx context.Context, r io.Reader) error {
+	got, err := checksumOf(ctx, r)
+	if err == nil && (got.Size != c.Size || got.CRC != c.CRC) {
+		return ErrDamaged
+	}
+	return err
+}
+
+func checksumOf(ctx context.Context, r io.Reader) (c Checksum, err error) {
+	for ctx.Err() == nil {
+		if _, err := io.CopyN(&c, r, 4<<20); err == io.EOF {
+			return c, nil
+		} else if err != nil {
+			return c, err
+		}
+	}
+	return c, ctx.Err()
+}
+
+// What can be wrong with an encrypted backup.
+var (
+	ErrDamaged    = errors.New("its checksum does not match: it is damaged")
+	ErrNoManifest = errors.New("it is encrypted, and the " + ManifestSuffix + " file beside it is missing, damaged or another backup's")
+)
+
+func (m *Manifest) encode() []byte {
+	text, _ := json.Marshal(m) // plain data
+	return withSum(text)
+}
+
+func withSum(text []byte) []byte { return fmt.Appendf(text, "\n%x\n", sha256.Sum256(text)) }
+
+func decodeManifest(data []byte) (*Manifest, error) {
+	text, sum, _ := bytes.Cut(data, []byte("\n"))
+	text, m := bytes.TrimSpace(text), new(Manifest)
+	if string(bytes.TrimSpace(sum)) != fmt.Sprintf("%x", sha256.Sum256(text)) || json.Unmarshal(text, m) != nil {
+		return nil, ErrNoManifest
+	}
+	for _, f := range m.Files {
+		if _, ok := chat.ParseFileKey(f.Key); !ok {
+			return nil, ErrNoManifest
+		}
+	}
+	return m, nil
+}
+
+func (d Folder) readManifest(ctx context.Context, name string) (*Manifest, error) {
+	data, err := d.readAll(ctx, name+ManifestSuffix)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrNoManifest
+	} else if err != nil {
+		return nil, err
+	}
+	return decodeManifest(data)
+}
+
+// withStart opens a backup, and gives use its first bytes and a reader of all of it.
+func (d Folder) withStart(ctx context.Context, name string, use func(start []byte, all io.Reader) error) error {
+	raw, err := d.Place.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer raw.Close()
+	r := bufio.NewReader(raw)
+	start, err := r.Peek(startSize)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	return use(start, r)
+}
+
+// IsEncrypted reports whether a backup is.
+func (d Folder) IsEncrypted(ctx context.Context, name string) (is bool, err error) {
+	err = d.withStart(ctx, name, func(start []byte, _ io.Reader) error {
+		is = backupcrypt.IsEncrypted(start)
+		return nil
+	})
+	return is, err
+}
+
+// withManifest opens a backup, and gives use its manifest, or nil if it is not encrypted.
+func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manifest, all io.Reader) error) error {
+	return d.withStart(ctx, name, func(start []byte, all io.Reader) error {
+		if !backupcrypt.IsEncrypted(start) {
+			return use(nil, all)
+		}
+		m, err := d.readManifest(ctx, name)
+		if err != nil {
+			if _, gone := d.IsEncrypted(ctx, name); gone != nil { // another server may just have pruned both
+				return gone
+			}
+			return err
+		}
+		if !bytes.HasPrefix(m.Start, start) {
+			return ErrNoManifest
+		}
+		return use(m, all)
+	})
+}
+
+// CheckEncrypted compares all bytes of a backup with its manifest, and returns that. It returns neither a manifest nor an error for a
+// backup that is not encrypted.
+func (d Folder) CheckEncrypted(ctx context.Context, name string) (found *Manifest, err error) {
+	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) error {
+		if found = m; m == nil {
+			return nil
+		}
+		return m.Compare(ctx, all)
+	})
+	return found, err
+}
+
+// listOf returns the copies that a backup needs.
+func (d Folder) listOf(ctx context.Context, name string) (copies []chat.File, err error) {
+	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) (err error) {
+		if m == nil {
+			copies, err = backup.ReadFileList(all)
+			return err
+		}
+		for _, f := range m.Files {
+			key, _ := chat.ParseFileKey(f.Key) // decodeManifest has checked it
+			c := chat.File{ID: key.ID, Sum: key.Sum, Size: f.Size, State: chat.FileStored}
+			if f.Lost {
+				c.State = chat.FileLost
+			}
+			copies = append(copies, c)
+		}
+		return nil
+	})
+	return copies, err
+}

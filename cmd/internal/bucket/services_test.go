@@ -1,0 +1,117 @@
+package bucket
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// answering stands in for the network, so nothing is dialled.
+type answering func(*http.Request) (*http.Response, error)
+
+func (a answering) RoundTrip(r *http.Request) (*http.Response, error) { return a(r) }
+
+func offline(t *testing.T, url string, answer answering) *Bucket {
+	at, err := Parse(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := Open(at, Credentials{Getenv: testEnvironment})
+	b.transport = answer
+	return b
+}
+
+// A deletion shows whether the bucket keeps versions.
+func TestVersioningIsNoticed(t *testing.T) {
+	f := newFake(t)
+	for _, versions := range []bool{false, true} {
+		if versions {
+			if err := f.client.EnableVersioning(t.Context(), "chat"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		f.put(t, "x", "x")
+		if err := f.Remove(t.Context(), "x"); err != nil || f.KeepsDeleted() != versions {
+			t.Errorf("with versions %v: %v, %v", versions, f.KeepsDeleted(), err)
+		}
+	}
+}
+
+// An error inside a "200 OK" does not cost an upload its parts.
+func TestErrorInsideSuccessIsRetried(t *testing.T) {
+	for _, code := range []string{"InternalError", "SlowDown"} {
+		f, text := newFake(t), strings.Repeat("x", 3000)
+		var tries atomic.Int32
+		f.set(func(w http.ResponseWriter, r *http.Request) bool {
+			fails := r.Method == http.MethodPost && r.URL.Query().Has("uploadId") && tries.Add(1) <= 4
+			if fails {
+				fmt.Fprintf(w, "  <Error><Code>%s</Code></Error>", code)
+			}
+			return fails
+		})
+		f.put(t, "x", text)
+		if got, err := f.read(t.Context(), "x"); got != text || tries.Load() != 5 {
+			t.Errorf("%s: %d bytes after %d tries: %v", code, len(got), tries.Load(), err)
+		}
+	}
+}
+
+// A request outlasts five seconds of SlowDown, but not a minute.
+func TestSlowDownIsWaitedOut(t *testing.T) {
+	for busy, works := range map[time.Duration]bool{5 * time.Second: true, time.Minute: false} {
+		synctest.Test(t, func(t *testing.T) {
+			until := time.Now().Add(busy)
+			b := offline(t, "http://127.0.0.1:1/chat?region=test", func(*http.Request) (*http.Response, error) {
+				w := httptest.NewRecorder()
+				if w.Header().Set("ETag", "x"); time.Now().Before(until) {
+					w.WriteHeader(http.StatusServiceUnavailable)
+					fmt.Fprint(w, "<Error><Code>SlowDown</Code></Error>")
+				}
+				return w.Result(), nil
+			})
+			if err := b.Put(t.Context(), "x", 1, strings.NewReader("x")); (err == nil) != works {
+				t.Errorf("busy for %v: %v", busy, err)
+			}
+		})
+	}
+}
+
+// Requests name the URL's host, also for dual stack and for a region that the library does not know.
+func TestRequestsKeepTheHost(t *testing.T) {
+	for _, c := range [][2]string{{"eu-west-1", "chat"}, {"dualstack.eu-west-1", "chat"}, {"dualstack.eu-west-1", "our.chat"}, {"xx-new-9", "chat"}} {
+		host, asked := "s3."+c[0]+".amazonaws.com", ""
+		b := offline(t, "https://"+host+"/"+c[1], func(r *http.Request) (*http.Response, error) {
+			asked = r.URL.Host
+			return nil, errNotS3
+		})
+		if _, _ = b.List(t.Context(), ""); strings.TrimPrefix(asked, c[1]+".") != host {
+			t.Errorf("%s: it asks %s", host, asked)
+		}
+	}
+}
+
+// A failure of the network has its own remedy, and does not count as one of the credentials.
+func TestNetworkFailuresHaveTheirRemedies(t *testing.T) {
+	refused := errors.New("connection refused")
+	for want, cause := range map[string]error{
+		"that the service runs": &net.OpError{Op: "dial", Err: refused},
+		"DNS":                   &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host"}},
+		"HTTPS_PROXY":           &net.OpError{Op: "proxyconnect", Err: refused},
+	} {
+		if said := new(Bucket).explain(cause, keys{}).text; !strings.Contains(said, want) || AboutCredentials(said) {
+			t.Errorf("%q, want %q", said, want)
+		}
+	}
+	for code, want := range map[string]bool{"AccessDenied": true, "SignatureDoesNotMatch": true, "ExpiredToken": true, "NoSuchBucket": false, "InvalidRegion": false} {
+		if AboutCredentials(remedies[code]+" ("+code+")") != want {
+			t.Errorf("%s is about credentials: %v", code, !want)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/parleyd/internal/cli"
+)
+
+// deleteFlags holds the flags of parleyd backup delete.
+type deleteFlags struct {
+	data  string
+	kinds map[*leftoverKind]*bool
+	yes   bool
+}
+
+func newBackupDelete(io cli.Stdio) *cobra.Command {
+	d := deleteFlags{kinds: map[*leftoverKind]*bool{}}
+	cmd := &cobra.Command{
+		Use:   "delete --data DIR",
+		Short: "List and delete the backups that no schedule prunes",
+		Long: "delete lists the backups that parleyd status names as left over, in the folders and buckets of the server in DIR.\n" +
+			"With --yes it deletes those of the kinds that you name, and the files that only they need. It refuses while the\n" +
+			"server has a schedule, but no good backup that would stay.",
+		Example: "  parleyd backup delete --removed-servers --yes --data DIR",
+		Args:    cli.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context(), io) },
+	}
+	cli.DataFlag(cmd.Flags(), &d.data, cli.ThisServer)
+	for _, kind := range leftoverKinds {
+		d.kinds[kind] = cmd.Flags().Bool(kind.flag, false, kind.what)
+	}
+	cmd.Flags().BoolVar(&d.yes, "yes", false, "delete them; without it they are only listed")
+	return cmd
+}
+
+func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
+	named := slices.ContainsFunc(leftoverKinds, func(k *leftoverKind) bool { return *d.kinds[k] })
+	if d.yes && !named {
+		return cli.Usage("say which backups to delete, such as --removed-servers. Without --yes, all kinds are listed")
+	}
+	folders, err := d.find(ctx, io)
+	if err != nil {
+		return err
+	}
+	found := 0
+	for _, f := range folders {
+		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftover) bool { return named && !*d.kinds[l.kind] })
+		if found += len(f.leftovers); d.yes {
+			err = errors.Join(err, f.deleteLeftovers(ctx, io))
+			continue
+		}
+		for _, l := range f.leftovers {
+			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.kind.flag, cli.OneLine(f.path(l.name)), cli.Either(l.plain, "  unencrypted", ""))
+		}
+	}
+	if found == 0 {
+		fmt.Fprintln(io.Err, "there are no such backups")
+	} else if !d.yes {
+		fmt.Fprintf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n", cli.Either(named, "", "their flag and "))
+		if *d.kinds[ofOtherHistory] {
+			fmt.Fprintln(io.Err, "warning: they may hold what this cluster has lost. In a drill they are the live cluster's")
+		}
+	}
+	return err
+}
+
+// find returns the server's folders with their leftovers.
+func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, error) {
+	home, plan, err := planOf(d.data, "backup delete")
+	if err != nil {
+		return nil, err
+	}
+	folders, unlisted := formerFolders(ctx, d.data, home, plan)
+	for _, text := range unlisted {
+		fmt.Fprintln(io.Err, "warning:", cli.OneLine(text))
+	}
+	if plan.Dir == "" {
+		fmt.Fprintln(io.Err, "warning: this server makes no new backups")
+		return folders, nil
+	}
+	f := newBackupFolder(plan.Dir, d.data, home)
+	if err := f.readAll(ctx, d.yes); err != nil {
+		return nil, err
+	}
+	f.findLeftovers(ctx, plan.recipient != "")
+	b := f.newestGood(time.Now())
+	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool { return b != nil && former.find(b.name) != nil }) // it may be f by another name
+	if d.yes && (b == nil || *d.kinds[unencrypted] && f.plain[b.name]) {
+		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"), "parleyd status says why. Try again after the next backup")
+	}
+	return append(folders, f), nil
+}
+
+// deleteLeftovers deletes f.leftovers, and the files that only they need.
+func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error {
+	if len(f.leftovers) == 0 {
+		return nil
+	}
+	for _, l := range f.leftovers {
+		if l.name == backupfiles.FolderName {
+			continue
+		}
+		if err := f.delete(ctx, l.name); err != nil {
+			return err
+		}
+		fmt.Fprintln(io.Out, "deleted", cli.OneLine(f.path(l.name)))
+	}
+	owner := f.prefix
+	if !f.former { // the server may be making a backup there, so the command acts as another server
+		owner = "delete-" + owner
+	}
+	if err := f.sweep(ctx, owner); err != nil {
+		return fmt.Errorf("delete the files of these backups: %w", err)
+	}
+	fmt.Fprintf(io.Err, "the files that only they needed are gone too%s\n", cli.Either(f.inBucket(), "; parleyd status follows within ten minutes", ""))
+	if f.keepsDeleted() {
+		fmt.Fprintln(io.Err, "warning:", keptBackupsWarning)
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/backupcrypt"
+	"parley/cmd/internal/bucket"
+	"parley/cmd/parleyd/internal/cli"
+)
+
+// backupAccess is what a command was given to read backups with. It is in the command's context, because any source of files may
+// turn out to be a backup.
+type backupAccess struct {
+	identities backupcrypt.Identities
+	data       string // the directory with the key for a bucket; empty: that is in the environment
+	salvageIn  string // where the start of an encrypted backup that is cut short may be decrypted; empty: such a backup is refused
+}
+
+type backupAccessKey struct{}
+
+func accessOf(ctx context.Context) backupAccess {
+	a, _ := ctx.Value(backupAccessKey{}).(backupAccess)
+	return a
+}
+
+// IdentityFlag gives --identity to a command that reads backups. Its RunE must be set, and runs only if the keys can be read.
+func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
+	files := cmd.Flags().StringArray("identity", nil, "decrypt backups with the secret key in `FILE`, or - for standard input; may be repeated")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		flag := func(name string) string {
+			if f := cmd.Flag(name); f != nil {
+				return f.Value.String()
+			}
+			return ""
+		}
+		if slices.Contains(*files, "-") && (slices.Contains(args, "-") || flag("cluster") == "-" || flag("since") == "-") {
+			return cli.Usage("only one thing can come from standard input: give --identity a file")
+		}
+		var a backupAccess
+		if !bucket.InEnvironment() {
+			a.data = flag("data")
+		}
+		if flag("damaged") == "true" || flag("without-files") == "true" {
+			a.salvageIn = TempDir(flag("scratch"))
+		}
+		for _, file := range *files {
+			keys, err := readIdentities(file, std)
+			if err != nil {
+				return err
+			}
+			a.identities = append(a.identities, keys...)
+		}
+		cmd.SetContext(context.WithValue(cmd.Context(), backupAccessKey{}, a))
+		return run(cmd, args)
+	}
+}
+
+const identityRemedy = "nothing was changed. --identity takes the file that age-keygen wrote, with a line that begins with AGE-SECRET-KEY-"
+
+func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) {
+	if backupcrypt.IsSecret(file) {
+		return nil, cli.Usage("--identity takes the name of a file, not the key itself: others can see a command line")
+	}
+	from := std.In
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, cli.Misconfigured(fmt.Errorf("--identity: %w", err),
+				cli.Either(errors.Is(err, fs.ErrPermission), "nothing was changed. Let your shell read it:  --identity - < FILE", identityRemedy))
+		}
+		defer f.Close()
+		from = f
+	} else if _, typed := cli.TerminalOf(std); typed {
+		return nil, cli.Usage("--identity - reads a pipe or a file, not a terminal: add  < FILE")
+	}
+	keys, err := backupcrypt.ReadIdentities(from)
+	if err != nil {
+		return nil, cli.Misconfigured(fmt.Errorf("--identity %s: %w", file, err), identityRemedy)
+	}
+	return keys, nil
+}
+
+// keyError is for a backup, or a folder of them, whose key was not given.
+func keyError(name string, err error) error {
+	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), cli.Either(errors.Is(err, backupcrypt.ErrNoKey), identityRemedy,
+		"nothing was changed. A backup needs the key that was in use when it was made; --identity may be given once for each key that you have"))
+}
+
+// openDecrypted returns the bytes of a backup, which people know by name, and the file to close afterwards. An encrypted one is
+// decrypted as it is read.
+func openDecrypted(ctx context.Context, file, name string) (*io.SectionReader, *os.File, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	start := make([]byte, len(backupcrypt.Magic))
+	if n, _ := f.ReadAt(start, 0); !backupcrypt.IsEncrypted(start[:n]) { // backup.Read reports an error
+		return io.NewSectionReader(f, 0, info.Size()), f, nil
+	}
+	a := accessOf(ctx)
+	plain, err := a.identities.DecryptAt(f, info.Size())
+	if err == nil {
+		return plain, f, nil
+	}
+	defer f.Close()
+	if backupcrypt.LacksKey(err) {
+		return nil, nil, keyError(name, err)
+	}
+	remedy := "nothing was changed. Copy it again"
+	if stream, unreadable := a.identities.Decrypt(f); unreadable == nil {
+		if a.salvageIn != "" {
+			return keepIntactStart(ctx, stream, a.salvageIn, info.Size())
+		}
+		remedy += "; if there is no better one, restore it with --damaged"
+	}
+	return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), remedy)
+}
+
+// keepIntactStart copies a stream up to its damage into a temporary file without a name.
+func keepIntactStart(ctx context.Context, stream io.Reader, dir string, size int64) (*io.SectionReader, *os.File, error) {
+	f, err := os.CreateTemp(dir, ".parley-scratch-")
+	if err != nil {
+		return nil, nil, cli.Misconfigured(err, ScratchRemedy)
+	}
+	_ = os.Remove(f.Name()) // it is open
+	err = CopyUntil(ctx, f, stream)
+	if at, is := errors.AsType[*fs.PathError](err); is && at.Path == f.Name() || ctx.Err() != nil {
+		return nil, nil, errors.Join(scratchError(err, dir, size), ctx.Err(), f.Close())
+	}
+	intact, _ := f.Seek(0, io.SeekCurrent) // with 0, the backup is refused
+	return io.NewSectionReader(f, 0, intact), f, nil
+}

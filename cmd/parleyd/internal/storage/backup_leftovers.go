@@ -1,0 +1,189 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/bucket"
+	"parley/cmd/internal/place"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+)
+
+// A leftover is a backup that an operator may believe to be gone. It still has what was erased since. Status names it, and
+// parleyd backup delete removes it. No server does that by itself, because it may be the only copy of something.
+type leftover struct {
+	kind  *leftoverKind
+	name  string
+	plain bool // it is not encrypted, although new backups are
+}
+
+type leftoverKind struct{ flag, what string }
+
+var (
+	ofRemovedServer = &leftoverKind{"removed-servers", "backups of servers that were removed or replaced"}
+	inFormerFolder  = &leftoverKind{"former-folders", "backups in a folder that this server no longer uses"}
+	ofOtherHistory  = &leftoverKind{"before-restore", "backups from before a restore, recover or rollback"}
+	renamed         = &leftoverKind{"renamed", "backups that were renamed or made by hand"}
+	unchecked       = &leftoverKind{"unchecked", "encrypted backups without a valid manifest"}
+	unencrypted     = &leftoverKind{"unencrypted", "backups from before backup-recipient was set"}
+
+	leftoverKinds = []*leftoverKind{ofRemovedServer, inFormerFolder, ofOtherHistory, renamed, unchecked, unencrypted}
+)
+
+// removedServers returns a test for names that begin with the prefix of a server which has left the cluster.
+func (f *backupFolder) removedServers() func(name string) bool {
+	home, unknown := realnet.LoadHome(f.data) // f.home has the members of the server's start
+	return func(name string) bool {
+		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
+		node, _, _ := strings.Cut(rest, "-")
+		id, err := realnet.ParseNode(node)
+		return ours && err == nil && unknown == nil && id != home.ID && home.Configuration().Removed(id)
+	}
+}
+
+// findLeftovers sorts the backups that list has found. encrypts says that new backups are encrypted.
+func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
+	f.leftovers = nil
+	spared, removed, known := f.spared(), f.removedServers(), f.plain
+	f.plain = map[string]bool{}
+	isPlain := func(name string) bool {
+		if plain, asked := known[name]; asked {
+			f.plain[name] = plain
+		} else if is, err := f.shared().IsEncrypted(ctx, name); err == nil {
+			f.plain[name] = !is
+		}
+		return f.plain[name]
+	}
+	for _, name := range f.names {
+		var kind *leftoverKind
+		switch b := f.find(name); {
+		case slices.Contains(f.inherited, name) || b != nil && spared[b.prefix]:
+			kind = ofOtherHistory
+		case removed(name):
+			kind = ofRemovedServer
+		case !backupName.MatchString(strings.Replace(name, lostFuture, ".backup", 1)):
+			kind = renamed
+		case b == nil: // another server prunes it
+		case f.former:
+			kind = inFormerFolder
+		case errors.Is(b.bad, backupfiles.ErrNoManifest):
+			kind = unchecked
+		case encrypts && !b.foreign && isPlain(name):
+			kind = unencrypted
+		}
+		if kind != nil {
+			f.leftovers = append(f.leftovers, leftover{kind, name, encrypts && isPlain(name)})
+		}
+	}
+	if f.former && len(f.names) == 0 && f.shared().HasFiles(ctx) {
+		f.leftovers = append(f.leftovers, leftover{kind: inFormerFolder, name: backupfiles.FolderName})
+	}
+}
+
+// leftoverNotes has a sentence for each kind that the folder has.
+func (f *backupFolder) leftoverNotes() (notes []string) {
+	for _, kind := range leftoverKinds {
+		list := slices.DeleteFunc(slices.Clone(f.leftovers), func(l leftover) bool { return l.kind != kind })
+		if len(list) == 0 {
+			continue
+		}
+		names := f.path(list[0].name) + andMore(len(list)-1)
+		text := fmt.Sprintf("no schedule prunes the %s, so they keep what is erased: %s", kind.what, names)
+		if kind == unencrypted {
+			text = "unencrypted backups remain until they are pruned: " + names
+		} else if plain := slices.DeleteFunc(list, func(l leftover) bool { return !l.plain }); len(plain) > 0 {
+			text += fmt.Sprintf(", %d of them unencrypted", len(plain))
+		}
+		notes = append(notes, text+". To list and delete them:  "+cli.DirOf(f.data).Command("parleyd backup delete")+" --"+kind.flag)
+	}
+	return notes
+}
+
+// formerFoldersFile is in a server's directory. It has a line for each folder or bucket in which the server has stopped making backups.
+const formerFoldersFile = "former-backup-folders"
+
+func recallFormerFolders(data string) []string {
+	text, _ := os.ReadFile(filepath.Join(data, formerFoldersFile)) // most servers have none
+	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' || r == '\ufeff' })
+}
+
+func rememberFormerFolder(data, dir string) error {
+	dirs := recallFormerFolders(data)
+	if slices.Contains(dirs, dir) || dir == defaultBackupFolder(data) { // that one is always looked at, and moves with the server
+		return nil
+	}
+	text := strings.Join(append(dirs, dir), "\n") + "\n"
+	return place.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
+}
+
+// formerFolders finds the leftovers in the folders that the plan does not use. unlisted describes those that cannot be read.
+func formerFolders(ctx context.Context, data string, home *realnet.Home, plan BackupPlan) (folders []*backupFolder, unlisted []string) {
+	if plan.Dir != "" && plan.last == "" { // they are all that the server has
+		return nil, nil
+	}
+	for i, dir := range append([]string{defaultBackupFolder(data)}, recallFormerFolders(data)...) {
+		if dir == plan.Dir {
+			continue
+		}
+		f := newBackupFolder(dir, data, home)
+		if err := f.list(ctx); err != nil {
+			if i > 0 && !errors.Is(err, fs.ErrNotExist) {
+				unlisted = append(unlisted, fmt.Sprintf("%s may still hold old backups: %v. If they are gone, delete its line in %s", dir, err, filepath.Join(f.data, formerFoldersFile)))
+			}
+			continue
+		}
+		inUse := func(b *backupFile) bool { return b.name == plan.last || b.prefix == f.prefix && b.name > plan.last }
+		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // it is the plan's folder by another name
+			continue
+		}
+		f.former = true
+		f.findLeftovers(ctx, plan.recipient != "")
+		folders = append(folders, f)
+	}
+	return folders, unlisted
+}
+
+// watchFormerFolders keeps LeftoverBackups up to date. It runs beside the scheduler, so an old disk that hangs delays no backup.
+func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
+	var lookedWith BackupPlan
+	var lookAt time.Time
+	for home, err := realnet.LoadHome(data); err == nil; {
+		select {
+		case <-time.After(2 * time.Second):
+		case <-ctx.Done():
+			return
+		}
+		plan, damaged := recallPlan(data, nil)
+		if damaged != nil || plan == lookedWith && time.Now().Before(lookAt) {
+			continue
+		}
+		folders, notes := formerFolders(ctx, data, home, plan)
+		for _, f := range folders {
+			notes = append(notes, f.leftoverNotes()...)
+		}
+		for i := range notes {
+			notes[i] = cli.OneLine(notes[i])
+		}
+		s.leftovers.Store(&notes)
+		if lookedWith = plan; slices.ContainsFunc(recallFormerFolders(data), bucket.IsURL) {
+			lookAt = time.Now().Add(listBucket)
+		}
+	}
+}
+
+// LeftoverBackups is ServerConfig.LeftoverBackups.
+func (s *Schedule) LeftoverBackups() []string {
+	if notes := s.leftovers.Load(); notes != nil {
+		return *notes
+	}
+	return nil
+}
