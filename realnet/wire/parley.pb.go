@@ -11443,6 +11443,7 @@ type StatusReply struct {
 	ClearClients    []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`            // other machines that have a session in clear text; 20 at most
 	MembersIndex    uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`           // of the configuration that members are taken from
 	Backups         *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                          // none: it makes none by itself
+	LeftoverBackups []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`  // about those in folders that it no longer uses, also if it makes none
 	Warnings        []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                        // what else is wrong with it, as sentences for operators
 	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                             // its wall clock, in Unix milliseconds; 0: it does not say
 	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"`   // newest first
@@ -11773,6 +11774,13 @@ func (x *StatusReply) GetMembersIndex() uint64 {
 func (x *StatusReply) GetBackups() *BackupStatus {
 	if x != nil {
 		return x.Backups
+	}
+	return nil
+}
+
+func (x *StatusReply) GetLeftoverBackups() []string {
+	if x != nil {
+		return x.LeftoverBackups
 	}
 	return nil
 }
@@ -13560,23 +13568,24 @@ type FileStatus struct {
 	InBucket *FileCount `protobuf:"bytes,4,opt,name=in_bucket,json=inBucket,proto3" json:"in_bucket,omitempty"`
 	GivenUp  *FileCount `protobuf:"bytes,15,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"` // those of the lost ones that an operator has declared so
 	// Of this server:
-	Scanned       bool       `protobuf:"varint,5,opt,name=scanned,proto3" json:"scanned,omitempty"` // the others are zero until it has read its folder
-	Held          *FileCount `protobuf:"bytes,6,opt,name=held,proto3" json:"held,omitempty"`        // copies on its disk, with those that wait to be deleted
-	Lacking       *FileCount `protobuf:"bytes,7,opt,name=lacking,proto3" json:"lacking,omitempty"`  // stored files that belong on its disk, and are not there
-	Damaged       int64      `protobuf:"varint,8,opt,name=damaged,proto3" json:"damaged,omitempty"` // how many of those are there, but wrong
-	NoRoom        bool       `protobuf:"varint,9,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`
-	LackingForMs  int64      `protobuf:"varint,14,opt,name=lacking_for_ms,json=lackingForMs,proto3" json:"lacking_for_ms,omitempty"` // since it has lacked files without getting one of them
-	Bucket        string     `protobuf:"bytes,10,opt,name=bucket,proto3" json:"bucket,omitempty"`                                    // its URL; empty: there is none
-	Unconfirmed   bool       `protobuf:"varint,11,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                         // it is an ancestor's, and is only read
-	BucketError   string     `protobuf:"bytes,12,opt,name=bucket_error,json=bucketError,proto3" json:"bucket_error,omitempty"`       // of this server's last request there
-	ChangeWaits   string     `protobuf:"bytes,13,opt,name=change_waits,json=changeWaits,proto3" json:"change_waits,omitempty"`       // at the leader: why a change of voters waits for files
-	DiskFree      int64      `protobuf:"varint,130,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`              // bytes on the disk of its files, if that is not the disk of its directory
-	DiskLow       bool       `protobuf:"varint,131,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`                 // that disk is filling up
-	DiskAway      bool       `protobuf:"varint,132,opt,name=disk_away,json=diskAway,proto3" json:"disk_away,omitempty"`              // it is not mounted
-	DiskFailing   bool       `protobuf:"varint,133,opt,name=disk_failing,json=diskFailing,proto3" json:"disk_failing,omitempty"`     // it cannot be written to
-	Quota         int64      `protobuf:"varint,134,opt,name=quota,proto3" json:"quota,omitempty"`                                    // the setting file-quota-cluster; 0: off
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Scanned            bool       `protobuf:"varint,5,opt,name=scanned,proto3" json:"scanned,omitempty"` // the others are zero until it has read its folder
+	Held               *FileCount `protobuf:"bytes,6,opt,name=held,proto3" json:"held,omitempty"`        // copies on its disk, with those that wait to be deleted
+	Lacking            *FileCount `protobuf:"bytes,7,opt,name=lacking,proto3" json:"lacking,omitempty"`  // stored files that belong on its disk, and are not there
+	Damaged            int64      `protobuf:"varint,8,opt,name=damaged,proto3" json:"damaged,omitempty"` // how many of those are there, but wrong
+	NoRoom             bool       `protobuf:"varint,9,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`
+	LackingForMs       int64      `protobuf:"varint,14,opt,name=lacking_for_ms,json=lackingForMs,proto3" json:"lacking_for_ms,omitempty"`                    // since it has lacked files without getting one of them
+	Bucket             string     `protobuf:"bytes,10,opt,name=bucket,proto3" json:"bucket,omitempty"`                                                       // its URL; empty: there is none
+	Unconfirmed        bool       `protobuf:"varint,11,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                                            // it is an ancestor's, and is only read
+	BucketError        string     `protobuf:"bytes,12,opt,name=bucket_error,json=bucketError,proto3" json:"bucket_error,omitempty"`                          // of this server's last request there
+	BucketKeepsDeleted bool       `protobuf:"varint,120,opt,name=bucket_keeps_deleted,json=bucketKeepsDeleted,proto3" json:"bucket_keeps_deleted,omitempty"` // this server's last deletion there has only hidden the object
+	ChangeWaits        string     `protobuf:"bytes,13,opt,name=change_waits,json=changeWaits,proto3" json:"change_waits,omitempty"`                          // at the leader: why a change of voters waits for files
+	DiskFree           int64      `protobuf:"varint,130,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`                                 // bytes on the disk of its files, if that is not the disk of its directory
+	DiskLow            bool       `protobuf:"varint,131,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`                                    // that disk is filling up
+	DiskAway           bool       `protobuf:"varint,132,opt,name=disk_away,json=diskAway,proto3" json:"disk_away,omitempty"`                                 // it is not mounted
+	DiskFailing        bool       `protobuf:"varint,133,opt,name=disk_failing,json=diskFailing,proto3" json:"disk_failing,omitempty"`                        // it cannot be written to
+	Quota              int64      `protobuf:"varint,134,opt,name=quota,proto3" json:"quota,omitempty"`                                                       // the setting file-quota-cluster; 0: off
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *FileStatus) Reset() {
@@ -13705,6 +13714,13 @@ func (x *FileStatus) GetBucketError() string {
 		return x.BucketError
 	}
 	return ""
+}
+
+func (x *FileStatus) GetBucketKeepsDeleted() bool {
+	if x != nil {
+		return x.BucketKeepsDeleted
+	}
+	return false
 }
 
 func (x *FileStatus) GetChangeWaits() string {
@@ -18030,7 +18046,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xee\r\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x99\x0e\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -18077,7 +18093,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
 	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
-	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12\x1a\n" +
+	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12)\n" +
+	"\x10leftover_backups\x18x \x03(\tR\x0fleftoverBackups\x12\x1a\n" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
 	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\x12%\n" +
@@ -18218,7 +18235,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04room\x18\t \x01(\x03R\x04room\"7\n" +
 	"\tFileCount\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\"\xd4\x05\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\"\x86\x06\n" +
 	"\n" +
 	"FileStatus\x12&\n" +
 	"\x03all\x18\x01 \x01(\v2\x14.parley.v1.FileCountR\x03all\x120\n" +
@@ -18235,7 +18252,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06bucket\x18\n" +
 	" \x01(\tR\x06bucket\x12 \n" +
 	"\vunconfirmed\x18\v \x01(\bR\vunconfirmed\x12!\n" +
-	"\fbucket_error\x18\f \x01(\tR\vbucketError\x12!\n" +
+	"\fbucket_error\x18\f \x01(\tR\vbucketError\x120\n" +
+	"\x14bucket_keeps_deleted\x18x \x01(\bR\x12bucketKeepsDeleted\x12!\n" +
 	"\fchange_waits\x18\r \x01(\tR\vchangeWaits\x12\x1c\n" +
 	"\tdisk_free\x18\x82\x01 \x01(\x03R\bdiskFree\x12\x1a\n" +
 	"\bdisk_low\x18\x83\x01 \x01(\bR\adiskLow\x12\x1c\n" +
