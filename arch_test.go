@@ -195,7 +195,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/overview cmd/internal/shell core/raft " +
+	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/raft " +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica internal/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},

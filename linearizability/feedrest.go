@@ -29,7 +29,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 		}
 		switch o.op {
 		case opLogin:
-			if !c.mayBe(LoginExclusive) && !o.usesReset() {
+			if !c.mayBe(LoginExclusive) && !o.usesReset() && !o.replaces() {
 				continue
 			}
 			for _, uid := range named[o.key] {

@@ -31,6 +31,12 @@ func (o *operation) makesGuests() bool {
 
 func (x *roomStep) isGuest() bool { return x.s.accounts[x.me.account].role == guest }
 
+// removesOwnGuest says that the caller removes a guest whom it has added. That takes feature level 8, so a refusal is believed.
+func (x *roomStep) removesOwnGuest(m member) bool {
+	return x.st.is(RoomRemove) && x.st.code() != codeNotAllowed && m.invited && m.inviter == x.me.account && !m.owner &&
+		x.s.accounts[m.account].role != noGuest
+}
+
 // seen is the account that has the name with that key, or nobody if the caller sees none.
 func (sp *spec) seen(s *state, st *step, key int32) int32 {
 	if other := s.names[key]; other != nobody && sp.sees(s, st, other, st.code() != codeNoSuchUser) {

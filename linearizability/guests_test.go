@@ -23,6 +23,8 @@ func TestGuests(t *testing.T) {
 		{alone + "d3 send bob m2 = 12,15#1 @18; d2 list - - 9", "= Bob cat", "= ann Bob cat"},
 		{alone + "d1 admin demote bob = @18; d2 room join #ops", "= 13#2 uid=12", "! E_NO_SUCH_ROOM"},
 		{inOps + "d2 room messages #ops after=1", "= room=13 last=2 2:11:m1", "! E_NO_SUCH_ROOM"},
+		{alone + "d3 room invite #general name=bob = 2#0 uid=12 @18; d3 room remove #general name=bob", "= 2#0 uid=12", "! E_NOT_MEMBER"},
+		{inOps + "d3 room join #ops = 13#2 uid=15 @19; d3 room remove #ops name=bob", "! E_NOT_ALLOWED", "= 13#2 uid=12"},
 		{inOps + "d2 list - - 9", "= ann Bob", "= Bob"},
 		{inOps + "d2 send ann x", "= 11,12#1", "! E_NO_SUCH_USER"},
 		{inOps + "d2 room send to=ann,cat body=x", "! E_NO_SUCH_USER", "= 99#1"},

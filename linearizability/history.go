@@ -136,7 +136,7 @@ type Op string
 // The operations, with arguments and results. All but reads also have Dseq.
 const (
 	OpSignup  Op = "signup"  // Dev Name → UID
-	OpLogin   Op = "login"   // Dev Name Takeover CloseOthers → UID Epoch Cursor
+	OpLogin   Op = "login"   // Dev Name Takeover CloseOthers To → UID Epoch Cursor
 	OpLogout  Op = "logout"  // Dev
 	OpDelete  Op = "delete"  // Dev Erase
 	OpPasswd  Op = "passwd"  // Dev CloseOthers

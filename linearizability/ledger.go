@@ -94,6 +94,9 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 		} else {
 			w.end(out.account, st.device, at)
 		}
+		if st.replaces() {
+			w.endSessions(st.operation, out.account, at)
+		}
 		w.begin(st, out.account)
 	case opLogout:
 		w.end(account, st.device, at)

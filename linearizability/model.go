@@ -245,7 +245,7 @@ func (sp *spec) makeRoom(s *state, st *step, acct int32) bool {
 			return cmp.Or(compare(s.devices[a].epoch, s.devices[b].epoch), len(x)-len(y), cmp.Compare(x, y))
 		}))
 	}
-	return sp.isExclusive(s)
+	return sp.isExclusive(s) || st.Takeover && sp.replace(s, st, open)
 }
 
 func (sp *spec) closeOthers(s *state, st *step) {

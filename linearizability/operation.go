@@ -96,6 +96,9 @@ func (o *operation) event() Event {
 	if o.op == opAdmin {
 		e.Body, e.To, e.Room, e.Seq, e.Names, e.Edited = "", e.Body, o.roomID, o.seq, o.members, o.edited
 	}
+	if o.op == opLogin {
+		e.Body, e.To = "", e.Body
+	}
 	if o.importsMessage() {
 		e.Body, e.To = e.To, ""
 	}
@@ -378,7 +381,7 @@ func (w *recordWriter) inv(l *line) {
 	o.posted = (o.op == opSend || o.op == opRoom && w.r.words.at(l.no[cKind]) == RoomSend) && strings.HasPrefix(o.deviceName(), TokenPrefix)
 	switch o.op {
 	case opSignup, opLogin, opBlock, opUnblock:
-		o.user, o.key = l.no[cName], w.key(l.no[cName])
+		o.user, o.key, o.body = l.no[cName], w.key(l.no[cName]), l.no[cTo]
 	case opAdmin:
 		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
 		if o.body = l.no[cTo]; o.importsConversation() {

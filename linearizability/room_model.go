@@ -265,7 +265,7 @@ func (x *roomStep) changeMember(acct int32) string {
 	switch m, isMember := x.room.member(acct); {
 	case !isMember:
 		return codeNotMember
-	case x.st.manages() && !x.manager:
+	case x.st.manages() && !x.manager && !x.removesOwnGuest(m):
 		return codeNotAllowed
 	case x.st.is(RoomLeave, RoomRemove):
 		x.room.remove(acct)

@@ -161,7 +161,7 @@ func (s *scripter) call(label string, w []string) {
 	case "use-reset":
 		e.Op, e.Name, e.Takeover, e.CloseOthers = OpLogin, w[2], true, true
 	case OpSignup, OpLogin, OpBlock, OpUnblock:
-		e.Name = w[2]
+		e.Name, e.To, _ = strings.Cut(w[2], ">") // a login may replace a device
 	case OpAdmin:
 		e.Kind, e.Name = w[2], word(w[3])
 		if e.Kind == AdminEndDevice {

@@ -31,7 +31,7 @@ func shapeOf(names string) shape[Event] {
 
 var arguments = map[Op]shape[Event]{
 	OpSignup:  shapeOf("e id p t op dev dseq name"),
-	OpLogin:   shapeOf("e id p t op dev dseq name takeover close_others?"),
+	OpLogin:   shapeOf("e id p t op dev dseq name takeover close_others? to?"),
 	OpLogout:  shapeOf("e id p t op dev dseq"),
 	OpDelete:  shapeOf("e id p t op dev dseq erase?"),
 	OpPasswd:  shapeOf("e id p t op dev dseq close_others?"),

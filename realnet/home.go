@@ -136,12 +136,17 @@ const inviteOnlyPrefix = "parley2-"
 // teamPrefix is refused by programs that would overlook the settings of level Teams, and begin with other rows.
 const teamPrefix = "parley3-"
 
+// upkeepPrefix is the same for the settings of level Upkeep.
+const upkeepPrefix = "parley4-"
+
 // Token is the birth as one word, to be given to the other founders. Whoever has it can pose as one.
 func (b *Birth) Token() string {
 	text, _ := json.Marshal(b.file()) // plain data
 	sum := sha256.Sum256(text)
 	prefix := tokenPrefix
 	switch s := b.Settings; {
+	case s.HideNames || s.GuestDailyFiles != 0:
+		prefix = upkeepPrefix
 	case s.MinPassword != 0 || s.BackupEverySec != 0 || s.BackupKeep != 0:
 		prefix = teamPrefix
 	case s.InviteOnly:
@@ -153,7 +158,7 @@ func (b *Birth) Token() string {
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
 	rest, ok := strings.CutPrefix(pasted.Token(token), tokenPrefix)
-	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix} {
+	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix} {
 		if !ok {
 			rest, ok = strings.CutPrefix(rest, prefix)
 		}

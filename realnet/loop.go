@@ -92,6 +92,7 @@ type loop struct {
 
 	waits       loopWaits
 	saveTimes   durations
+	guesses     guessLog
 	leaderSince time.Duration
 	graceUntil  time.Duration // 0: the clock is to be believed
 	idle        bool
@@ -550,6 +551,8 @@ func (l *loop) note(n replica.Note) {
 		l.log.Info("account ended", "name", n.Name, "index", n.Index)
 	case replica.DeviceOpened:
 		l.log.Info("logged in", "name", n.Name, "index", n.Index)
+	case replica.WrongGuess, replica.GuessRefused:
+		l.guesses.note(l.log, l.now(), n)
 	case replica.LoggedOff:
 		l.log.Info("logged out", "name", n.Name, "index", n.Index)
 	case replica.Administered:

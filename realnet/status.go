@@ -57,6 +57,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
 	reply.DateMs = l.cfg.WallDate()
 	reply.Posts = l.posts.describe()
+	reply.WrongPasswords, reply.RefusedGuesses = l.guesses.wrong, l.guesses.refused
 	reply.RollbackReports = l.rollbackReports()
 	reply.Page, _ = l.page.Load().(string)
 	reply.PageTaken, _ = l.pageTaken.Load().(string)

@@ -146,6 +146,7 @@ func unmet(met map[string]int) []string {
 	}
 	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotLoggedIn,
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked,
+		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
 		wanted = append(wanted, string(mark))
 	}

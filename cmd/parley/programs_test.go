@@ -78,6 +78,8 @@ func TestHookCommands(t *testing.T) {
 	p.prints("ada", exit.Data, "hook create ops a/b", `"a/b" is not a name`)
 	p.prints("ada", exit.Refused, "hook list", "only an administrator may list all")
 	p.prints("ada", 0, "hook create #ops alerts --json", `"t":"hook","state":"created","id":\d+,"name":"alerts","conv":"#ops","url":"https://`)
+	p.prints("ada", 0, "room archive ops", "the webhook alerts is refused")
+	p.as("ada", 0, "room unarchive ops")
 
 	var given chat.Command
 	plain := p.wrap

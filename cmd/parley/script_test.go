@@ -18,7 +18,7 @@ import (
 )
 
 // The scripts are a manual that runs: each drives the real main against a real server of its own,
-// without passwords unless its name says so. They are written in the language of testscript, of
+// without passwords and at the newest level unless its name says so. They are written in the language of testscript, of
 // which they need little:
 //
 //	as NAME CODE ARGS…       parley ARGS, with NAME's own directories, exits with CODE
@@ -48,7 +48,12 @@ func TestScripts(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := &script{T: t, dir: t.TempDir()}
-			if s.servers, err = startServers(t, s.dir, 1, !strings.Contains(name, "password"), nil); err != nil {
+			level := func(b *realnet.Birth) {
+				if strings.Contains(name, "level6") {
+					b.Level = chat.Rooms
+				}
+			}
+			if s.servers, err = startServers(t, s.dir, 1, !strings.Contains(name, "password"), nil, level); err != nil {
 				t.Fatal(err)
 			}
 			defer func() { s.servers.stop() }()

@@ -33,7 +33,7 @@ type testNode struct {
 
 // startServers makes and starts n replicas. via, if not nil, gives the address under which others
 // reach the one that listens at the given address.
-func startServers(t testing.TB, dir string, n int, open bool, via func(string) string) (*servers, error) {
+func startServers(t testing.TB, dir string, n int, open bool, via func(string) string, alter ...func(*realnet.Birth)) (*servers, error) {
 	s := &servers{}
 	var members []realnet.Member
 	for i, address := range realnettest.FreeAddresses(t, n) {
@@ -49,6 +49,9 @@ func startServers(t testing.TB, dir string, n int, open bool, via func(string) s
 	birth, err := realnet.NewBirth("test", members, settings)
 	if err != nil {
 		return nil, err
+	}
+	for _, change := range alter {
+		change(&birth)
 	}
 	for _, node := range s.nodes {
 		home := realnet.Home{Birth: birth, ID: node.member.ID, Listen: node.listen}

@@ -13,7 +13,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// --team sets four settings, other flags win over it, and without it all defaults stay.
+// --team sets six settings, other flags win over it, and without it all defaults stay.
 func TestInitTeam(t *testing.T) {
 	t.Parallel()
 	const oneDay = 24 * 3600
@@ -21,9 +21,10 @@ func TestInitTeam(t *testing.T) {
 		"": func(*chat.Settings) {},
 		"--team": func(s *chat.Settings) {
 			s.InviteOnly, s.MultiLogin, s.MinPassword, s.BackupEverySec = true, true, 10, oneDay
+			s.HideNames, s.GuestDailyFiles = true, 250<<20
 		},
-		"--registration open --team --login-policy exclusive --min-password 0 --backup-every off": func(*chat.Settings) {},
-		"--team --registration closed --min-password 14 --backup-every 6h --backup-keep 3": func(s *chat.Settings) {
+		"--registration open --team --login-policy exclusive --min-password 0 --backup-every off --hide-names off --guest-daily-files off": func(*chat.Settings) {},
+		"--team --registration closed --min-password 14 --backup-every 6h --backup-keep 3 --hide-names off --guest-daily-files off": func(s *chat.Settings) {
 			s.ClosedRegistration, s.MultiLogin, s.MinPassword, s.BackupEverySec, s.BackupKeep = true, true, 14, oneDay/4, 3
 		},
 	} {
@@ -34,7 +35,8 @@ func TestInitTeam(t *testing.T) {
 		if err != nil || home.Settings != want {
 			t.Fatalf("init %s: %+v, %v", flags, home, err)
 		}
-		if birth, err := realnet.ParseToken(home.Token()); err != nil || birth.Settings != want || strings.HasPrefix(home.Token(), "parley3-") != (want.MinPassword > 0) {
+		if birth, err := realnet.ParseToken(home.Token()); err != nil || birth.Settings != want || strings.HasPrefix(home.Token(), "parley4-") != want.HideNames ||
+			strings.HasPrefix(home.Token(), "parley3-") != (want.MinPassword > 0 && !want.HideNames) {
 			t.Errorf("init %s: the token %.8s has %+v, %v", flags, home.Token(), birth.Settings, err)
 		}
 	}

@@ -264,6 +264,7 @@ type Account struct {
 
 	// TokenHolder is who got a bot's token: a name as it is shown, or "an operator". It is not known of a token from below level Upkeep.
 	TokenHolder string `json:"token_holder,omitempty"`
+	FileBytes   int64  `json:"file_bytes,omitempty"` // what counts against file-quota
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -278,6 +279,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
 		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
 		shown.TokenHolder = s.tokenHolder(a)
+		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {
 			if !s.fenced(d) {
 				shown.Devices++

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"fmt"
 
 	"parley/core/row"
@@ -51,12 +52,16 @@ func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
 	}
 }
 
+func (s *State) presentDay(key UID, now int64) writingDay {
+	if day, begun := s.days[key]; begun && now-day.since < dayNs {
+		return day
+	}
+	return writingDay{since: now}
+}
+
 // dayWith gives the day of an account with so many bytes more, or refuses.
 func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
-	day, begun := s.days[uid]
-	if !begun || x.at.Time-day.since >= dayNs {
-		day = writingDay{since: x.at.Time}
-	}
+	day = s.presentDay(uid, x.at.Time)
 	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
 		x.out.Result = s.refusedBy(limitDailyBytes, DailyLimit)
 		return day, false
@@ -79,7 +84,7 @@ var writingDayState = &table{
 	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // when they are loaded
 	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
 	rows: func(s *State, each func(row.Row)) {
-		for _, kind := range [...]UID{0, dayOfHooks} {
+		for _, kind := range [...]UID{0, dayOfUploads, dayOfHooks} {
 			for _, a := range s.accounts {
 				if r, ok := s.dayAt(rowKey{uint64(a.uid | kind)}); ok {
 					each(r)
@@ -88,9 +93,11 @@ var writingDayState = &table{
 		}
 	},
 	forget: func(s *State, d deletion) {
-		if _, begun := s.days[d.account.uid]; begun {
-			delete(s.days, d.account.uid)
-			s.touchRow(writingDayTable, rowKey{uint64(d.account.uid)})
+		for _, key := range [...]UID{d.account.uid, d.account.uid | dayOfUploads} {
+			if _, begun := s.days[key]; begun {
+				delete(s.days, key)
+				s.touchRow(writingDayTable, rowKey{uint64(key)})
+			}
 		}
 	},
 }
@@ -105,7 +112,8 @@ func (s *State) dayAt(key rowKey) (row.Row, bool) {
 
 func (s *State) loadDay(v []row.Value) error {
 	uid := UID(v[0].Int)
-	if a := s.byUID(uid &^ dayOfHooks); a == nil || a.ended != 0 && a.uid == uid || v[2].Int < 1 {
+	kind := cmp.Or(uid&dayOfHooks, uid&dayOfUploads)
+	if a := s.byUID(uid &^ kind); a == nil || a.ended != 0 && kind != dayOfHooks || v[2].Int < 1 {
 		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
 	}
 	s.days[uid] = writingDay{v[1].Int, v[2].Int}

@@ -35,7 +35,7 @@
 // Accounts: names, devices, leases, profiles and blocks. They may use feeds, and rooms for #general and for what a guest sees.
 // A deletion reaches all other parts through the tables.
 //
-//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go blocking.go choice.go delete.go
+//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go guest.go blocking.go choice.go delete.go
 //
 // Administration: roles, invites, departures, the record of actions, and warnings. It may use accounts, rooms, programs and reports.
 //

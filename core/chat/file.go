@@ -90,7 +90,7 @@ const (
 	// text, and a profile photo must be a picture.
 	// Rejected: correct that, and upload or send again.
 	BadFile Code = "E_BAD_FILE"
-	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, or a fixed limit on the number of files.
+	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, `guest-daily-files`, or a fixed limit on the number of files.
 	// `Result.Label` names the limit.
 	// Rejected: take back messages with files that are not needed, or have the quota raised.
 	Quota Code = "E_QUOTA"

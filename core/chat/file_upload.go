@@ -81,6 +81,9 @@ func (c ReserveFile) apply(s *State, x execution) {
 		x.out.Result.Code = BadFile
 	}
 	if x.out.Result.Code == OK {
+		x.out.Result = s.countUpload(x.at, c.Owner, c.Size)
+	}
+	if x.out.Result.Code == OK {
 		f.Changed = x.at.Index
 		s.files.add(f)
 		s.touchFile(f, x.out)
@@ -105,7 +108,11 @@ func (s *State) Uploaded(u Upload) *FileRow {
 
 // RefuseUpload says why an account cannot add a file of that size now, if it cannot. An earlier attempt with the same key does not count.
 func (s *State) RefuseUpload(owner UID, key uint64, size int64) Result {
-	return s.refuseFile(owner, size, func(f *file) bool { return f.owner == owner && f.upload == key && f.Size == size })
+	return s.refuseFile(owner, size, isAttemptOf(owner, key, size))
+}
+
+func isAttemptOf(owner UID, key uint64, size int64) func(*file) bool {
+	return func(f *file) bool { return f.owner == owner && f.upload == key && f.Size == size }
 }
 
 func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Result {

@@ -1,13 +1,17 @@
 package chat
 
-import "strings"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // Login opens the calling device, or renews it. First contact when the device is new.
 type Login struct {
 	Name     string
 	Token    Token
 	Label    string
-	Takeover bool
+	Takeover bool // end the device in use; under multi, at the limit of devices, the one that was idle longest
 }
 
 func (c Login) info() Info {
@@ -45,6 +49,8 @@ func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome
 		}
 		if old := a.abandoned(at); old != nil && s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
 			s.close(old, DeviceClosed, out)
+		} else if s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
+			s.endDevice(at, slices.MinFunc(a.devices, compareUse), "a new sign-in to your account, which had reached its limit of devices", out)
 		}
 		s.open(at, a, dev, label)
 		out.Opened = true
@@ -66,7 +72,7 @@ func (s *State) refuseLogin(at Stamp, a *account, d *device, c Login, ev Evidenc
 		return Result{Code: Suspended}
 	}
 	if s.settings.MultiLogin {
-		if d == nil && len(a.devices) >= s.settings.MaxDevices && a.abandoned(at) == nil {
+		if d == nil && len(a.devices) >= s.settings.MaxDevices && a.abandoned(at) == nil && (!c.Takeover || at.Level < Upkeep) {
 			return Result{Code: TooManyDevices}
 		}
 		return Result{}
@@ -88,6 +94,14 @@ func (a *account) abandoned(at Stamp) (oldest *device) {
 		}
 	}
 	return oldest
+}
+
+// compareUse puts the device first that was idle longest. A lease tells the last use exactly, and seen only to an hour.
+func compareUse(a, b *device) int {
+	if a.lease.held && b.lease.held {
+		return cmp.Compare(a.lease.until, b.lease.until)
+	}
+	return cmp.Or(cmp.Compare(bit(a.lease.held), bit(b.lease.held)), cmp.Compare(a.seen, b.seen))
 }
 
 // holder is a device that holds a lease, nil if none does. Under exclusive there is one at most.

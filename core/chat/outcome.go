@@ -29,7 +29,7 @@ type Outcome struct {
 	RetentionChanged bool
 	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
 
-	Joined []UID // FinishImport: those who have the conversation from now on, without an event
+	Joined []UID // those who have the conversation from now on (FinishImport) or other guests in it (ChangeRoom), without an event
 
 	said Message // what Message or Edited points at
 }
@@ -69,6 +69,9 @@ type Settings struct {
 
 	UnsendAlways bool `json:",omitempty"` // authors can take a message back at any age
 	EditAlways   bool `json:",omitempty"` // and edit it
+
+	HideNames       bool  `json:",omitempty"` // a login with an unknown name is refused like one with a wrong password
+	GuestDailyFiles int64 `json:",omitempty"` // bytes that a guest uploads in a day; 0: no limit
 }
 
 // DefaultSettings are those of a new cluster.

@@ -29,7 +29,7 @@ func (a *account) isGuest() bool { return a.profile().guest }
 
 func (s *State) putProfile(a *account, p profile) {
 	if p != a.profile() {
-		a.editExtras().profile = &p
+		a.setProfile(p)
 		s.touchRow(profileTable, rowKey{uint64(a.uid)})
 	}
 }
@@ -213,7 +213,7 @@ var profileTable = &row.Table{
 }
 
 var profileState = &table{
-	Table: profileTable, check: checkedElsewhere, // when they are set or loaded
+	Table: profileTable, check: (*State).checkGuests, // the texts are checked when they are set or loaded
 	forget:  func(s *State, d deletion) { s.putProfile(d.account, profile{}) },
 	loadRow: (*State).loadProfile, salvage: salvagedAtTeams((*State).loadProfile),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).profileRow() },
@@ -242,6 +242,6 @@ func (s *State) loadProfile(v []row.Value) error {
 	if a == nil || a.ended != 0 || p.refusal().Code != OK {
 		return fmt.Errorf("no living account %d, or a bad text in its profile", v[0].Int)
 	}
-	a.editExtras().profile = &p
+	a.setProfile(p)
 	return nil
 }

@@ -16,6 +16,7 @@ type room struct {
 	private  bool
 	archived bool
 	members  []*membership // by uid
+	guests   int           // how many of them
 
 	creator       UID  // 0: none is known. See findCreator
 	hasCreatorRow bool // its members do not tell who that is: see roomCreatorTable
@@ -200,7 +201,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	if c.Op.namesUser() {
 		user = s.seen(caller, c.User)
 	}
-	if out.Result.Code = s.refuseChange(r, caller, user, c); out.Result.Code != OK {
+	if out.Result.Code = s.refuseChange(at, r, caller, user, c); out.Result.Code != OK {
 		return
 	}
 	if (c.Op == JoinRoom || c.Op == InviteMember) && r.member(user) == nil {
@@ -209,10 +210,10 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
-	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) {
+	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) && s.manages(caller, r) {
 		out.Name = r.name
 	}
-	wasMember := r.member(user) != nil
+	wasMember, guests := r.member(user) != nil, r.guests
 	switch m := r.member(user); c.Op {
 	case SetTopic:
 		r.topic = strings.Clone(c.Topic)
@@ -237,6 +238,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 	s.announce(at, r, caller, user, wasMember, out)
+	r.showGuests(at, guests, out)
 }
 
 const (
@@ -252,7 +254,7 @@ func topicNotice(topic string) string {
 }
 
 // refuseChange checks a command of caller that concerns user. An outsider cannot tell a private room from none.
-func (s *State) refuseChange(r *room, caller, user *account, c ChangeRoom) Code {
+func (s *State) refuseChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
 	if r == nil || r.archived && c.Op != LeaveRoom {
 		return NoSuchRoom
 	}
@@ -267,6 +269,7 @@ func (s *State) refuseChange(r *room, caller, user *account, c ChangeRoom) Code 
 		return NoSuchUser
 	case !manages && c.Op != JoinRoom && r.member(caller) == nil, !joins && c.Op.namesUser() && r.member(user) == nil:
 		return NotMember
+	case c.Op == RemoveMember && r.member(user).isGuestOf(caller, at.Level):
 	case !manages && c.Op.needsManager():
 		return NotAllowed
 	case c.Op == SetTopic:
@@ -375,6 +378,7 @@ func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
 	r.members = insert(r.members, m, a.uid, compareMember)
 	a.rooms = insert(a.rooms, m, r.thread.id, compareJoined)
 	s.rooms.memberships++
+	r.guests += int(bit(a.isGuest()))
 	if joined == 0 {
 		s.findCreator(r)
 	}
@@ -387,6 +391,7 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	r.members = without(r.members, a.uid, compareMember)
 	a.rooms = without(a.rooms, r.thread.id, compareJoined)
 	s.rooms.memberships--
+	r.guests -= int(bit(a.isGuest()))
 	s.touchMembership(m)
 	s.touchMark(a, r.thread.id)
 	s.noteLeft(at, m)

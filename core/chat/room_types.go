@@ -111,6 +111,8 @@ type Summary struct {
 	OwnersOnly, AutoJoin bool // see RoomOption
 	RepliesOnly          bool // OwnersOnly keeps this account from beginning messages
 	Added                bool // somebody else added the account to this room, and it has read nothing since
+
+	Guests int // how many of Members
 }
 
 // FullName is the inverse of ParseWhere.
@@ -128,6 +130,9 @@ type RoomMember struct {
 	Owner bool
 
 	Suspended bool
+
+	Guest    bool
+	OwnGuest bool // the account that asks has added this guest, and may remove it
 }
 
 // Span says that an account may read a conversation from message First on.

@@ -30,12 +30,15 @@ func (s *Settings) teamList() []setting {
 		{name: "file-quota-cluster", time: &s.ClusterFileQuota, max: maxFileQuota},
 		{name: takeBackName, flag: &s.UnsendAlways, max: 1},
 		{name: "edit", flag: &s.EditAlways, max: 1, level: Upkeep},
+		{name: "hide-names", flag: &s.HideNames, max: 1, level: Upkeep},
+		{name: "guest-daily-files", time: &s.GuestDailyFiles, max: maxFileQuota, level: Upkeep},
 	}
 }
 
 func (s *Settings) teamOptions() []option {
 	list := s.teamList()
 	password, every, keep, file, own, all := list[0], list[1], list[2], list[3], list[4], list[5]
+	names, guests := list[8], list[9]
 	keep.min = 1
 	file.min = 1
 	return []option{
@@ -47,6 +50,8 @@ func (s *Settings) teamOptions() []option {
 		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, size: true},
 		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
 		{name: "edit", meaning: "how long authors can edit a message", words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
+		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password", words: []string{"off", "on"}, flags: []*bool{names.flag}},
+		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests, unit: 1, size: true},
 	}
 }
 

@@ -20,7 +20,7 @@ func TestFoundedWithTeamSettings(t *testing.T) {
 	}
 	equal(t, "taken", taken, want)
 	equal(t, "a row out of range", loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 0, 129))) != nil, true)
-	equal(t, "an unknown row", loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 9, 1))) != nil, true)
+	equal(t, "an unknown row", loaded.Load(append(Genesis(DefaultSettings()), numberRow(teamSettingTable, 99, 1))) != nil, true)
 }
 
 // They change only in entries of level Teams, and a value that is turned off stays off after a restart.

@@ -80,7 +80,7 @@ const (
 	// Rejected: log out there, or end that login with `parley login NAME --takeover`.
 	LoggedInElsewhere Code = "E_LOGGED_IN_ELSEWHERE"
 	// TooManyDevices means that the account has as many devices as the setting `max-devices` allows.
-	// Rejected: log one out with `parley device end ID` on any of them, or ask an administrator.
+	// Rejected: `parley login NAME --takeover` ends the one that was idle longest, and `parley device end ID` on any of them another.
 	TooManyDevices Code = "E_TOO_MANY_DEVICES"
 	// Fenced means that another device has taken the account over, so this one may only log in or out.
 	// Rejected: take the account back with `parley login NAME --takeover`, then give the command again.

@@ -91,6 +91,7 @@ func (s *State) summary(v view) Summary {
 		sum.Name, sum.Topic, sum.Members, sum.Private, sum.Archived = r.name, r.topic, len(r.members), r.private, r.archived
 		sum.Group, sum.SharedHistory = r.isGroup(), r.shared
 		sum.OwnersOnly, sum.AutoJoin, sum.RepliesOnly = r.options[OwnersOnly], r.options[AutoJoin], s.repliesOnly(v.viewer, r)
+		sum.Guests = r.guests
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.count(t, v.mark())
@@ -222,7 +223,7 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	var list []RoomMember
 	byName := func(a, b *membership) int { return strings.Compare(a.account.key, b.account.key) }
 	for _, m := range slices.SortedFunc(slices.Values(r.members), byName) {
-		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner, m.account.suspended})
+		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner, m.account.suspended, m.account.isGuest(), !r.isGroup() && m.isGuestOf(a, s.level)})
 	}
 	return s.summary(r.view(a)), list, OK
 }

@@ -137,7 +137,7 @@ func (q MayUpload) answer(m *Machine, a asking) {
 	if !m.files.takesFiles(m, a) {
 		return
 	}
-	switch refusal := m.chat.RefuseUpload(a.uid, q.Key, q.Size); {
+	switch refusal := m.chat.RefuseUploadAt(m.clusterNow(m.now), a.uid, q.Key, q.Size); {
 	case refusal.Code != chat.OK:
 		rejectFileCall(m, a.call, refusal, a.out)
 	case m.files.away:

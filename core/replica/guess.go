@@ -93,6 +93,27 @@ func (d *door) guessed(w *waiting, wrong bool) {
 	w.guesses = nil
 }
 
+// countGuess is door.guessed for a secret that was looked at.
+func (m *Machine) countGuess(w *waiting, wrong bool, out *Output) {
+	if m.door.guessed(w, wrong); wrong {
+		m.noteGuess(WrongGuess, &w.call, out)
+	}
+}
+
+// noteGuess tells the operator. A name that no account has is left out: it may be a password in the wrong field.
+func (m *Machine) noteGuess(kind NoteKind, c *Call, out *Output) {
+	if !m.knowsUpkeep() {
+		return
+	}
+	n := Note{Kind: kind, Origin: c.Origin}
+	if info := chat.InfoOf(c.Command); !info.FirstContact {
+		n.Name = m.chat.Whoami(chat.DeviceID(c.Device)).Name
+	} else if uid, _ := m.chat.Lookup(info.Account); uid != 0 {
+		n.Name = m.chat.ShownName(uid)
+	}
+	out.Notes = append(out.Notes, n)
+}
+
 // What a device and an address are called; neither is empty.
 const ownDevice, address = "device ", "address "
 

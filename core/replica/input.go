@@ -203,7 +203,7 @@ const (
 	// limit on signups and logins.
 	// Not applied: repeat the same command after `Reply.AfterMs`.
 	Rate Code = "E_RATE"
-	// BadPassword means that the password is wrong.
+	// BadPassword means that the password is wrong. With the setting `hide-names`, the name may be wrong instead.
 	// Not applied: type it again, or ask an administrator for a reset link.
 	BadPassword Code = "E_BAD_PASSWORD"
 	// Short means that a new password has fewer characters than `min-password` demands.
@@ -469,6 +469,7 @@ type Note struct {
 	Peer   raft.ID
 	Term   raft.Term
 	Index  raft.Index
+	Origin string // WrongGuess, GuessRefused: as in Call
 }
 
 // NoteKind says what a Note tells.
@@ -495,6 +496,8 @@ const (
 	LoggedOff        // Name closed one of the devices
 	Administered     // Name says who did what
 	RollbackReported // a device of account Name has seen a history that the cluster lacks
+	WrongGuess       // a password, token or reset code for account Name was wrong. Name is empty if there is no such account
+	GuessRefused     // the same for one that was not looked at, after too many wrong ones
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any

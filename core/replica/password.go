@@ -33,6 +33,9 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.askHash(*w, out)
 	default:
 		if code, after := m.guess(now, w); code != "" {
+			if code == Guesses {
+				m.noteGuess(GuessRefused, &w.call, out)
+			}
 			m.door.traceless(w.origin())
 			m.refuseFor(&w.call, code, after, out)
 			return
@@ -113,9 +116,10 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 		return
 	}
 	delete(m.door.secrets, in.ID)
-	m.door.guessed(&w, !in.OK && !in.Busy)
+	m.countGuess(&w, !in.OK && !in.Busy, out)
 	_, login := w.call.Command.(chat.Login)
-	unknownName := login && w.evidence.Version == 0
+	hidden := login && m.chat.Settings().HideNames
+	unknownName := login && w.evidence.Version == 0 && !hidden // the log refuses it
 	passwd := chat.InfoOf(w.call.Command).SetsPassword
 	switch {
 	case m.unfit():
@@ -128,7 +132,11 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 			m.reply(&w.call, r, out)
 			return
 		}
-		m.refuse(&w.call, string(BadPassword), out)
+		r := Reply{Class: session.NotApplied, Code: string(BadPassword), Pos: m.pos(m.applied)}
+		if hidden {
+			r.Why = "wrong name or password"
+		}
+		m.reply(&w.call, r, out)
 	case passwd:
 		m.askHash(w, out)
 	default:

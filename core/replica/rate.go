@@ -41,6 +41,7 @@ const marksPerSend = 4
 
 // That bucket also holds marksPerSend marks for each of the account's conversations, up to so many conversations. So marking all of
 // them does not wait, and a flood still gets only the rate.
+// Threads have another bucket, with so many marks more: only the disk knows how many threads an account follows.
 const markedAtOnce = 5000
 
 // rateSend says how long a command must wait for its chat.Rate; 0 lets it pass.
@@ -58,6 +59,9 @@ func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	burst := set.SendBurst
+	if _, thread := c.Command.(chat.MarkThread); thread && m.knowsUpkeep() {
+		kind, burst = markingThreads, burst+markedAtOnce/marksPerSend
+	}
 	if kind == reading && m.knowsTeams() {
 		burst += min(m.chat.ConversationCount(uid), markedAtOnce)
 	}

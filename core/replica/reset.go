@@ -8,7 +8,7 @@ import (
 // admitReset counts a wrong code as a guess. Only the log refuses it: after a refusal at the door, a client with an earlier attempt
 // in doubt could never learn the outcome.
 func (m *Machine) admitReset(w *waiting, c chat.UseReset, out *Output) {
-	m.door.guessed(w, !m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)))
+	m.countGuess(w, !m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)), out)
 	m.askHash(*w, out)
 }
 

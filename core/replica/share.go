@@ -30,6 +30,7 @@ const (
 	loggingIn
 	typing
 	testingPush
+	markingThreads
 )
 
 type lastRequest struct {

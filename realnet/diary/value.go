@@ -69,6 +69,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.DeleteAccount]():        {0, 0, 0, 0},
 	reflect.TypeFor[chat.ByOperator]():           {2, 2, 2, 2},
 	reflect.TypeFor[chat.Summary]():              {15, 15, 15, 15, 20},
+	reflect.TypeFor[replica.Note]():              {6, 6, 6, 6, 6},
 	reflect.TypeFor[chat.NotifySettings]():       {6, 6, 6, 6, 6},
 	reflect.TypeFor[replica.ListConversations](): {3, 3, 3, 3},
 	reflect.TypeFor[replica.Listing]():           {3, 3, 3, 3},

@@ -38,6 +38,8 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("accounts", "Accounts in the cluster.", float64(r.GetAccounts()))
 	gauge("sessions", "Open sessions of clients on this server.", float64(r.GetSessions()))
 	gauge("feeds", "Devices that get their messages from this server.", float64(r.GetFeeds()))
+	counter("wrong_passwords_total", "Wrong passwords, bot tokens and reset codes that this server has checked as the leader.", r.GetWrongPasswords())
+	counter("refused_guesses_total", "Attempts that this server has refused unchecked, after too many wrong ones.", r.GetRefusedGuesses())
 	counter("saves_total", "Transactions that this server has synced to its disk.", r.GetSaves())
 	gauge("save_p99_seconds", "99 % of the last saves took at most this long.", float64(r.GetFsyncP99Us())/1e6)
 	gauge("disk_free_bytes", "Free space on the disk, not counting the reserve that the server keeps for a full disk.", float64(r.GetFree()))

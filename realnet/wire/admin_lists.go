@@ -81,7 +81,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	}
 	w := &AccountsReply{Next: l.Next}
 	for _, a := range l.Accounts {
-		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended,
+		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended, FileBytes: a.FileBytes,
 			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
 			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder})
 	}
@@ -91,7 +91,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 // DecodeAccounts reads a page of accounts.
 func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 	list, err := decodeEach("accounts", w.GetAccounts(), func(a *Account) (chat.Account, error) {
-		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(),
+		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(), FileBytes: a.GetFileBytes(),
 			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated(), Guest: a.GetGuest(),
 			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(), TokenHolder: a.GetTokenHolder(),
 		}, errors.Join(text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()))

@@ -121,6 +121,14 @@ func Remark(a chat.Account) string {
 	return ""
 }
 
+// RemarkWithFiles adds how much the account's files take, if it has any. size is that in words.
+func RemarkWithFiles(a chat.Account, size string) string {
+	if a.FileBytes == 0 {
+		return Remark(a)
+	}
+	return strings.TrimPrefix(Remark(a)+", files "+size, ", ")
+}
+
 // TokenNote says what to do with a bot's new token.
 func TokenNote(name string) string {
 	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name

@@ -262,7 +262,7 @@ func TestGuestOnAPhone(t *testing.T) {
 	ada.clicks("Close", "Find or create a room", "Create a room")
 	ada.submit("name", "project")
 	ada.sees("#title", "#project")
-	ada.clicks("Details", "Add people", "Gus Grün")
+	ada.clicks("Details", "Add people", "Gus Grün", "Add the guest")
 	ada.listsPeople("ada", "Gus Grün guest")
 	ada.lookBehind("members-guest", "2 members")
 	gus.sees("#title", "#project")

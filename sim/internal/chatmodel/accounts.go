@@ -43,8 +43,9 @@ type Account struct {
 	ownsNothing past[bool] // the same from level Upkeep on: it does not count as an owner
 
 	day, dayOfHooks writingDay
-	program         *Program   // nil: it is a person's
-	unclaimed       past[bool] // it was imported, and has no password
+	uploads         past[writingDay] // as a guest
+	program         *Program         // nil: it is a person's
+	unclaimed       past[bool]       // it was imported, and has no password
 }
 
 // Lives says that the account is not deleted.

@@ -109,6 +109,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		s.Members, s.Archived = count(v.memberships, func(member *Membership) bool { return member.has(pos) }), !v.Active(pos)
 		s.Group, s.SharedHistory = v.IsGroup(), v.shared.at(pos)
 		s.OwnersOnly, s.AutoJoin, s.RepliesOnly = v.ownersOnly.at(pos), v.autoJoin.at(pos), v.repliesOnly(a, pos)
+		s.Guests = v.guests(pos)
 	}
 	if member := v.Member(a, pos); member != nil {
 		c := member.counts.at(pos)
@@ -160,7 +161,7 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answe
 	slices.SortFunc(list, func(x, y *Membership) int { return strings.Compare(x.Account.key, y.Account.key) })
 	for _, member := range list {
 		want.listing.Members = append(want.listing.Members, chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos),
-			Suspended: member.Account.suspended.at(pos)})
+			Suspended: member.Account.suspended.at(pos), Guest: member.Account.guest.at(pos), OwnGuest: m.level.at(pos) >= chat.Upkeep && member.isGuestOf(a, pos)})
 	}
 	return want
 }

@@ -66,7 +66,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 	a := m.Named(c.Name, Now)
 	switch {
 	case a == nil:
-		return refusal(chat.NoSuchUser)
+		return m.unknownName(e)
 	case d != nil && d.Account != a:
 		return refusal(chat.DeviceInUse)
 	case m.passwordChanged(e, a):
@@ -81,7 +81,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 		m.observer.Met(coverage.DeviceLimitMet)
 	}
 	if m.settings.multi.now() {
-		if full && !m.replaceUnused(a) {
+		if full && !m.replaceUnused(a) && !m.replaceIdlest(a, c) {
 			return refusal(chat.TooManyDevices)
 		}
 	} else {

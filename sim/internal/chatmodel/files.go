@@ -134,6 +134,11 @@ func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
 	if r := m.refuseFile(m.Account(c.Owner), c.Size, Now); r.Code != chat.OK {
 		return r
 	}
+	if spent, r := m.uploadDay(m.Account(c.Owner), c.Size, Now, m.at.Time); r.Code != chat.OK {
+		return r
+	} else if spent.bytes > 0 {
+		m.Account(c.Owner).uploads.set(m.at.Index, spent)
+	}
 	f := &File{Owner: m.Account(c.Owner), span: span{since: m.at.Index}, upload: c.Upload, expires: m.at.Time + c.LifeNs,
 		file: chat.File{ID: chat.FileID(m.at.Index), Sum: c.Sum, Size: c.Size, Name: c.Name, Type: c.Type, Width: c.Width, Height: c.Height}}
 	m.files = append(m.files, f)
@@ -379,7 +384,11 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 			return f.ownerAt(pos) == uploader && f.upload.Key == q.Key && f.file.Size == q.Size && f.Waits(pos)
 		}
 		if first(m.files, isAttempt) == nil {
-			want.result = m.refuseFile(uploader, q.Size, pos)
+			_, daily := m.uploadDay(uploader, q.Size, pos, c.TimeAt(pos))
+			if daily != got.result { // cluster time runs on between entries, so the day may have ended
+				_, daily = m.uploadDay(uploader, q.Size, pos, c.TimeAt(pos)+int64(c.Elapsed))
+			}
+			want.result = cmp.Or(m.refuseFile(uploader, q.Size, pos), daily)
 		}
 	case replica.Upload:
 		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == string(chat.Fenced)) {

@@ -172,6 +172,9 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos), Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
 			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos),
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
+		for _, f := range m.files {
+			want[len(want)-1].FileBytes += when(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
+		}
 	}
 	return listsDiffer(got, want, fields)
 }

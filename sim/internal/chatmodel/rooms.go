@@ -211,6 +211,8 @@ func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp)
 		return chat.NotMember
 	case (op == chat.RemoveMember || op == chat.SetMemberRole) && v.Member(user, Now) == nil:
 		return chat.NotMember
+	case op == chat.RemoveMember && !manages && m.at.Level >= chat.Upkeep && v.Member(user, Now).isGuestOf(by, Now):
+		m.observer.Met(coverage.GuestRemovedByInviter)
 	case forManagers && !manages:
 		return chat.NotAllowed
 	}
@@ -241,6 +243,8 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	if notice != "" && m.at.Level >= chat.Teams && v.Private && v.Active(Now) && third != nil {
 		m.announce(v, by, notice)
 		r.Date = m.at.Date
+	} else if notice != "" {
+		m.showGuests(v, user)
 	}
 	return r
 }

@@ -212,7 +212,7 @@ func (m *Model) summaryText(s *chat.Summary) string {
 	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), when(s.Private, "private"), when(s.Archived, "archived"),
 		when(s.Group, "a group"), when(s.SharedHistory, "history shared"),
 		when(s.OwnersOnly, "only owners write"), when(s.RepliesOnly, "may only reply"), when(s.AutoJoin, "newcomers join"), when(s.Added, "newly added"),
-		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), when(s.Member, "a member"), when(s.Owner, "an owner"),
+		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), unlessZero("%d guests", s.Guests), when(s.Member, "a member"), when(s.Owner, "an owner"),
 		fmt.Sprintf("messages %d to %d (entry %d), read up to %d, %d unread, %d mentions", s.First, s.Last, s.LastIndex, s.Read, s.Unread, s.Mentions),
 		unlessZero("%d unread replies", s.UnreadReplies), unlessZero("erased up to %d", s.Erased), unlessZero("kept for %d s", s.RetentionSec))
 }

@@ -21,6 +21,7 @@ type Ledger struct {
 	Devices   map[session.DeviceID]*Device
 	All       []*Device         // in the order of their first contact
 	Settings  map[string]string // those that were set
+	replaced  []Replacement
 	passwords map[chat.UID][]Password
 	operated  []operatedRecord
 	watched   [plan.MaxMachines + 1]watched
@@ -171,6 +172,18 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	if IsLogin(req.Command) {
 		d.UID = result.UID
 	}
+	if login, ok := req.Command.(chat.Login); ok && login.Takeover && l.Chat.Settings().MultiLogin && len(l.outcome.Closed) > 0 {
+		l.replaced = append(l.replaced, Replacement{New: d.ID, Old: session.DeviceID(l.outcome.Closed[0])})
+	}
+}
+
+// Replacement is a takeover at the limit of devices.
+type Replacement struct{ New, Old session.DeviceID }
+
+// TakeReplacements returns those since the last call. No answer names the old device, so only the log can tell the judge.
+func (l *Ledger) TakeReplacements() (list []Replacement) {
+	list, l.replaced = l.replaced, nil
+	return list
 }
 
 // RequestAt gives what the committed log has at an index.

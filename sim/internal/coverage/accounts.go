@@ -14,6 +14,10 @@ const (
 	AdministratorsWarned plan.Mark = "administrators warned in their room"
 	NamesakeWarned       plan.Mark = "history warns of a namesake"
 	UnusedDeviceReplaced plan.Mark = "device replaced after 30 unused days"
+
+	IdlestDeviceReplaced  plan.Mark = "idlest device replaced by a takeover"
+	GuestRemovedByInviter plan.Mark = "guest removed by its inviter"
+	GuestOverDailyFiles   plan.Mark = "guest's upload over the daily limit"
 )
 
 // The marks of settings and of what operators do to accounts.
@@ -29,5 +33,6 @@ const SearchHit plan.Mark = "message found by a search"
 var accountMarks = []plan.Mark{
 	OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended,
 	PasswordReset, AdministratorsWarned, NamesakeWarned, UnusedDeviceReplaced,
+	IdlestDeviceReplaced, GuestRemovedByInviter, GuestOverDailyFiles,
 	SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit,
 }

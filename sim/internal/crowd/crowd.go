@@ -117,6 +117,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 func (c *crowd) furtherMoves() []func(name string) {
 	return []func(string){
 		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
+		c.signInOften, c.addGuest,
 		c.changeSubscription, c.chooseNotifications, c.answerAlert,
 		c.useOptions, c.useOptions,
 		c.useHook, c.useBot, c.depart, c.cleanUpReaders,

@@ -55,13 +55,29 @@ func (r *recorder) event(place int) *lin.Event { return &r.h.Events[place-r.writ
 // number.
 func (r *recorder) flush() {
 	end := r.written + len(r.h.Events)
-	for len(r.waiting) > 0 && (r.waiting[0].done || r.event(r.waiting[0].inv).Dseq != 0) {
+	for len(r.waiting) > 0 && r.isFinal(r.waiting[0]) {
 		r.waiting = r.waiting[1:]
 	}
 	if len(r.waiting) > 0 {
 		end = r.waiting[0].inv
 	}
 	r.write(end)
+}
+
+// isFinal says that the record of a call will not change: it has its number, and is no takeover that may yet replace a device.
+func (r *recorder) isFinal(o *operation) bool {
+	return o.done || r.event(o.inv).Dseq != 0 && (o.info || !r.event(o.inv).Takeover)
+}
+
+// replaced notes in the calls of takeovers which devices they have ended.
+func (r *recorder) replaced(list []check.Replacement) {
+	for _, one := range list {
+		for i := range r.h.Events {
+			if e := &r.h.Events[i]; e.Takeover && e.Dev == describe.Device(one.New) {
+				e.To = describe.Device(one.Old)
+			}
+		}
+	}
 }
 
 func (r *recorder) write(end int) {

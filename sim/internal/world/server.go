@@ -267,6 +267,7 @@ func (s *Server) observe(step view.Step) {
 	w, known := s.w, len(s.w.Checks.Configs)
 	w.Checks.Stepped(step)
 	w.history.operated(w.Checks.TakeOperatorCommands())
+	w.history.replaced(w.Checks.Ledger.TakeReplacements())
 	w.followConfigs(w.Checks.Configs[known-1:])
 	s.followExports(step.In)
 	w.lively(s, step.In)

@@ -18,6 +18,14 @@ func (d *Dialogue) RunPlanAndLeave(planner cluster.Planner, given cluster.Consen
 	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action { return d.RunAndLeave(p.Do, p.Name) })
 }
 
+// Warn goes on with yes. At a terminal it asks first, if the plan has a warning.
+func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) []Action {
+	if !d.terminal {
+		return yes(d)
+	}
+	return d.confirmPlan(planner, cluster.Consent{}, func(d *Dialogue, _ cluster.Plan) []Action { return yes(d) })
+}
+
 // DeleteAndErase is \delete --erase. The plan only describes it.
 func (d *Dialogue) DeleteAndErase(planner cluster.Planner, given cluster.Consent) []Action {
 	return d.confirmPlan(planner, given, func(d *Dialogue, _ cluster.Plan) []Action {

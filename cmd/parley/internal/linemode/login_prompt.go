@@ -170,6 +170,10 @@ func (d *Dialogue) refused(err error) []Action {
 		return append(d.failure(err, noSuchUser), d.hint("1|%s signs up", name)...)
 	case "E_BAD_NAME":
 		return d.failure(err, invalidInput)
+	case "E_TOO_MANY_DEVICES":
+		if !d.entering.Takeover {
+			return append(d.failure(err, ""), note{"2|" + name + "! ends the device that was idle longest"})
+		}
 	case "E_LOGGED_IN_ELSEWHERE":
 		acts := append(d.failure(err, elsewhere), note{fmt.Sprintf("in use on %s; 2|%s! takes over", safe.Text(p.Where), name)})
 		return append(acts, d.hint(OneDevice)...)

@@ -41,7 +41,7 @@ func (d *Dialogue) answerQuestion(line string) []Action {
 }
 
 // RunFor is Run for a job that gives the account with a name access or rights. In a pipe nobody is looked up or asked.
-func (d *Dialogue) RunFor(name, ask string, job func(meant cluster.Person) cluster.Job) []Action {
+func (d *Dialogue) RunFor(name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job) []Action {
 	if !d.terminal {
 		return d.Run(job(cluster.Person{}))
 	}
@@ -53,7 +53,8 @@ func (d *Dialogue) RunFor(name, ask string, job func(meant cluster.Person) clust
 		},
 		func(d *Dialogue) []Action {
 			no := func(*Dialogue) []Action { return []Action{note{"nothing was changed"}} }
-			return d.confirmPerson(meant, question{ask, func(d *Dialogue) []Action { return d.Run(job(meant)) }, no})
+			run := func(d *Dialogue) []Action { return d.Run(job(meant)) }
+			return d.confirmPerson(meant, question{ask, func(d *Dialogue) []Action { return d.Warn(warning, run) }, no})
 		},
 	})
 }

@@ -316,11 +316,16 @@ func (m *shell) act(a Action) error {
 		})
 	case change:
 		m.later(func(ctx context.Context) input {
+			notes := m.WatchInvites(ctx, m.Profile.Device.Account)
 			_, err := m.Decide(ctx, chat.Passwd{}, problem.Details{}, a.old, a.new)
 			if err != nil {
 				return workDone{err: err}
 			}
-			return workDone{acts: []Action{say{text: passwordDone, object: account(m.Profile.Device.Account, "password changed")}}}
+			acts := []Action{say{text: passwordDone, object: account(m.Profile.Device.Account, "password changed")}}
+			for _, text := range notes() {
+				acts = append(acts, note{text})
+			}
+			return workDone{acts: acts}
 		})
 	case send:
 		m.post(a.letter, client.Request{Command: a.letter.command()})

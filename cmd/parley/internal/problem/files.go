@@ -30,6 +30,8 @@ var fileLimits = map[string]struct{ text, hint string }{
 		"a file frees its space when its message is taken back; or an administrator raises the limit: parley settings file-quota SIZE"},
 	"file-quota-cluster": {"no room for {file}: the cluster's files may have {n} in all (limit file-quota-cluster)",
 		"an administrator raises the limit: parley settings file-quota-cluster SIZE"},
+	"guest-daily-files": {"no room for {file}: a guest may upload {n} in a day (limit guest-daily-files)",
+		"try again in 24 hours, or an administrator raises the limit: parley settings guest-daily-files SIZE"},
 	"cluster-files": {"no room for {file}: the cluster has {n} files, and can have no more", "a file goes when its message is taken back"},
 	"waiting-files": {"no room for {file}: you have {n} uploads that no message names", "each of them expires a day after its upload"},
 }

@@ -90,7 +90,7 @@ var sentences = map[string]sentence{
 	"E_FENCED":              {exit.Refused, "another device has taken over", "parley login NAME --takeover takes it back"},
 	"E_REGISTRATION_CLOSED": {exit.Refused, "this cluster takes no new accounts", "ask whoever runs it"},
 	"E_DEVICE_IN_USE":       {exit.Refused, "this device belongs to another account", "parley logout first, or use another --profile"},
-	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out: on any of them, parley device list shows all; the limit is the setting max-devices"},
+	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out: on any of them, parley device list shows all, and an administrator can do it too; the limit is the setting max-devices"},
 	"E_BLOCKED":             {exit.Refused, "you have blocked {name}, and would get no answer", "parley unblock {bare}"},
 	"E_NOT_BLOCKED":         {exit.Refused, "{name} is not blocked", "parley block lists who is"},
 	"E_TOO_MANY_BLOCKED":    {exit.Refused, "you have blocked too many accounts", "parley block lists them, parley unblock NAME ends one; the limit is the setting max-blocked"},
@@ -326,6 +326,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		if strings.Contains(d.Why.Error(), "parleyd upgrade") {
 			s.hint += ": parleyd upgrade --data DIR"
 		}
+	}
+	if code == "E_BAD_PASSWORD" && d.Why != nil && strings.Contains(d.Why.Error(), "wrong name") { // the setting hide-names
+		s.text = "wrong name or password"
 	}
 	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") { // Why may also be about a connection
 		s.text, s.hint = "{why}", "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"

@@ -76,11 +76,13 @@ type RoomJSON struct {
 
 	OwnersOnly bool `json:"owners_only,omitempty"`
 	AutoJoin   bool `json:"auto_join,omitempty"`
+
+	Guests int `json:"guests,omitempty"` // how many of members
 }
 
 // RoomObject is a room in a list.
 func RoomObject(c chat.Summary) RoomJSON {
-	r := RoomJSON{V: 1, T: "room", Conv: c.FullName(), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived,
+	r := RoomJSON{V: 1, T: "room", Conv: c.FullName(), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Guests: c.Guests, Private: c.Private, Archived: c.Archived,
 		SharedHistory: c.SharedHistory, OwnersOnly: c.OwnersOnly, AutoJoin: c.AutoJoin, RetentionSec: c.RetentionSec}
 	if c.Member {
 		r.Role = format.Role(c.Owner)
@@ -98,6 +100,8 @@ type MemberJSON struct {
 	Role string `json:"role"`
 
 	Suspended bool `json:"suspended,omitempty"`
+
+	Guest bool `json:"guest,omitempty"`
 }
 
 // UnreadJSON says how much of a conversation is unread.

@@ -55,7 +55,7 @@ func TestJSONGolden(t *testing.T) {
 		ReportJSON{1, "history", "h.jsonl", lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{
 			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13, Text: "a read ends too early"}}}},
 		DemoJSON{1, "demo", "failover", "n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0, nil},
-		EventObject(&reply), EventObject(&unsent), EventObject(&notice), EventObject(&promoted), RoomObject(opsRoom), MemberJSON{1, "member", "#ops", "ada", 1, "owner", false},
+		EventObject(&reply), EventObject(&unsent), EventObject(&notice), EventObject(&promoted), RoomObject(opsRoom), MemberJSON{1, "member", "#ops", "ada", 1, "owner", false, false},
 		PorcupineJSON{1, "porcupine", "h.jsonl", crosscheck.Report{Verdict: lin.Illegal, Findings: []lin.Finding{}, Counts: counts}},
 		DemoJSON{1, "demo", "history", "linearizable", 0, 9, &counts},
 	} {

@@ -179,6 +179,9 @@ func NameIn(asked string, r *replica.Reply) string {
 // RoomLine describes a room on one line.
 func RoomLine(c chat.Summary) string {
 	text := format.Count(c.Members, "member")
+	if c.Guests > 0 {
+		text += " (" + format.Count(c.Guests, "guest") + ")"
+	}
 	for _, fact := range []struct {
 		holds bool
 		word  string

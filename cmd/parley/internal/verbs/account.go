@@ -54,7 +54,7 @@ func loginCommand(a *app.App) *cobra.Command {
 	}
 	pw.flags(cmd.Flags())
 	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
-	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "if another device is using the account, end its login")
+	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "if another device is using the account, end its login; if the account has too many devices, end the one that was idle longest")
 	return cmd
 }
 
@@ -93,6 +93,8 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	reply, err := logInOrRename(ctx, s, c)
 	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == "E_LOGGED_IN_ELSEWHERE" {
 		p.Hint = strings.Replace(p.Hint, " --takeover", " --takeover"+pw.flag(), 1) + ". " + linemode.OneDevice
+	} else if p != nil && p.Code == "E_TOO_MANY_DEVICES" && !c.Takeover {
+		p.Hint = "parley login " + c.Name + " --takeover" + pw.flag() + " ends the one that was idle longest; or " + p.Hint
 	}
 	if err != nil {
 		return err
@@ -241,11 +243,14 @@ func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, clos
 	if err != nil {
 		return err
 	}
+	notes := s.WatchInvites(ctx, s.Profile.Device.Account)
 	if _, err := s.Decide(ctx, chat.Passwd{CloseOthers: closeOthers}, problem.Details{}, present, next); err != nil {
 		return err
 	}
 	s.ShowDone(s.AccountObject("password changed", 0), "Password changed.")
-	warnOfInvites(ctx, s, s.Profile.Device.Account)
+	for _, text := range notes() {
+		s.Note("%s", text)
+	}
 	return nil
 }
 

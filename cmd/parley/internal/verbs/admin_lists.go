@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
@@ -36,6 +37,8 @@ type userJSON struct {
 	Unclaimed bool `json:"unclaimed,omitempty"`
 
 	TokenHolder string `json:"token_holder,omitempty"`
+
+	FileBytes int64 `json:"file_bytes,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -72,8 +75,8 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 		}
 		for _, a := range page.Accounts {
 			if wanted(a) {
-				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder}
-				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(overview.Remark(a)))))
+				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes}
+				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(overview.RemarkWithFiles(a, format.Size(a.FileBytes))))))
 			}
 		}
 		if q.From = page.Next; q.From == "" {

@@ -157,17 +157,6 @@ func revokeInvite(name string) cluster.Job {
 	}
 }
 
-// warnOfInvites tells of invites that have outlived their creator's password. Below feature level 7 they do.
-func warnOfInvites(ctx context.Context, s *cluster.Session, name string) {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(lookUpWithin))
-	defer cancel()
-	open, _ := openInvites(ctx, s) // the password is set all the same
-	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return format.SameName(v.By, name) }) {
-		s.Note("the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
-			"Another administrator than %[1]s can end them: parley user role %[1]s member", name)
-	}
-}
-
 // invitation says where the cluster and its page are, as a server tells it.
 func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
 	if err := allKnowBlocks(ctx, s); err != nil { // a server without blocks has no TLS either, and an invite demands it

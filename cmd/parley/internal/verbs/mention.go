@@ -2,12 +2,17 @@ package verbs
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
@@ -28,15 +33,36 @@ func typedMentions(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
 
 func listMentions(limit int) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		rooms, _ := s.Conversations(ctx) // only for a note. They come first, so that the list has what they count
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Mentions}, limit, nil)
 		for i := range list {
 			list[i].Mention = true // even if an edit has taken @here out
 		}
-		if r.AddMessages(s.Painter(), list); len(list) == 0 {
+		if limit == 0 || len(list) < limit {
+			r.Notes = unlistedMentions(s, rooms, list)
+		}
+		if r.AddMessages(s.Painter(), list); len(list)+len(r.Notes) == 0 {
 			r.Notes = []string{"nobody has mentioned you"}
 		}
 		return r, err
 	}
+}
+
+// unlistedMentions names the rooms that count more unread mentions than the whole list has of them.
+func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Event) (notes []string) {
+	for _, room := range rooms {
+		missing := int(room.Mentions)
+		for i := range list {
+			if list[i].Conversation == room.ID && list[i].Seq > room.Read {
+				missing--
+			}
+		}
+		if missing > 0 {
+			notes = append(notes, fmt.Sprintf("%s has %s that this list lacks; the list begins with the servers' upgrade to feature level 7. See %s",
+				safe.Text(room.Name), format.Count(missing, "unread mention"), s.Complete("parley unread --show")))
+		}
+	}
+	return notes
 }
 
 // confirmReach asks a person before a text notifies everybody in a large room. A script is never asked.

@@ -117,6 +117,7 @@ func reportCommand(a *app.App) *cobra.Command {
 		Long: `Report a message of somebody else, a direct one too. Administrators then see that message, your name and
 the reason, and can remove it. They see nothing else of the conversation. Its author is not told,
 but an author who is an administrator sees the report and your name, like any administrator.
+The author can still edit the message or take it back, which erases its text: quote what matters in the reason.
 NUMBER may be last: the last message that you received there.`,
 		Example:     "  parley report eve last threatens me",
 		Annotations: map[string]string{takesText: "CONV NUMBER"},
@@ -186,6 +187,8 @@ type reportJSON struct {
 	At      string `json:"at"`
 	Reason  string `json:"reason"`
 	Message any    `json:"message"`
+
+	EditedSince bool `json:"edited_since,omitempty"` // the text is not the one that was reported
 }
 
 func reportsCommand(a *app.App) *cobra.Command {
@@ -258,6 +261,10 @@ func listReports(how string) cluster.Job {
 	}
 }
 
+const editedSinceReport = "It was edited after this report, and the reported text is erased."
+
+func editedSince(r replica.Report) bool { return r.Message.Edited > r.ID && !r.Message.Unsent() }
+
 func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	e := s.HitEvent(one.Hit, replica.Pos{})
 	e.Mention = false
@@ -270,7 +277,12 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 		body = "(" + render.Fate(e.AsQuote()) + ")"
 	}
 	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s", e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
-	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e)}, text)
+	if editedSince(one) {
+		text += "\n  " + editedSinceReport
+	} else if one.Message.Edited != 0 && !e.Unsent() {
+		text += "\n  It was last edited before this report."
+	}
+	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e), editedSince(one)}, text)
 }
 
 // planSettling removes the message of a report, or dismisses the report.
@@ -289,6 +301,8 @@ func planSettling(id uint64, remove bool) cluster.Planner {
 			p, err := removal(s, &e, name)
 			if err != nil {
 				problem.From(err).Hint = fmt.Sprintf("parley reports dismiss %d closes the report", id)
+			} else if editedSince(page.Reports[i]) {
+				p.Warning = slices.Insert(p.Warning, 1, editedSinceReport)
 			}
 			return p, err
 		}

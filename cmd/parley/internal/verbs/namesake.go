@@ -51,7 +51,7 @@ func confirmRecipient(ctx context.Context, s *cluster.Session, name string) (clu
 }
 
 func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster.Person {
-	ctx, cancel := context.WithTimeout(ctx, min(s.Timeout, s.Settings.Scaled(lookUpWithin)))
+	ctx, cancel := briefly(ctx, s)
 	defer cancel()
 	p, _ := s.Person(ctx, name) // the command itself says what is wrong
 	return p

@@ -95,6 +95,11 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 						return cluster.JobResult{}, err
 					}
 				}
+				if s.CanAsk() {
+					if _, err := confirmed(ctx, s, v.warning(format.Room(list[0]), name), cluster.Consent{}); err != nil {
+						return cluster.JobResult{}, err
+					}
+				}
 				return do(meant)(ctx, s)
 			})
 		},
@@ -142,11 +147,11 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	}
 	switch name, question := v.grantsTo(words); {
 	case name != "":
-		return d.RunFor(name, question, do)
+		return d.RunFor(name, question, v.warning(room, name), do)
 	case enters:
 		return d.RunAndEnter(do(cluster.Person{}), room)
 	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
-		return d.RunAndLeave(do(cluster.Person{}), room)
+		return d.Warn(v.warning(room, ""), func(d *linemode.Dialogue) []linemode.Action { return d.RunAndLeave(do(cluster.Person{}), room) })
 	}
 	return d.Run(do(cluster.Person{}))
 }
@@ -208,6 +213,7 @@ func checkTopic(topic string) error {
 func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		d := problem.Details{Room: c.Room.Name, Name: c.User}
+		lost := lastReader(ctx, s, c)
 		reply, namesake, err := decideChange(ctx, s, c, meant, d)
 		if err != nil {
 			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
@@ -228,7 +234,9 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		}
 		warning, notes := warnOfNamesake(s, c.User, namesake)
 		result := cluster.Decided(reply, roomChangeJSON{out, warning}, text)
-		result.Notes = notes
+		if !s.Settings.JSON {
+			result.Notes = slices.Concat(notes, lost, roomNotes(ctx, s, c, reply.Result.Conversation))
+		}
 		return result, nil
 	}
 }
@@ -319,10 +327,14 @@ func listMembers(room string) cluster.Job {
 			if m.Owner {
 				text += " (owner)"
 			}
+			if m.Guest {
+				text += " (guest)"
+			}
 			if m.Suspended {
 				text += " (suspended)"
 			}
-			r.Add(render.MemberJSON{V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID), Role: format.Role(m.Owner), Suspended: m.Suspended}, text)
+			r.Add(render.MemberJSON{V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID), Role: format.Role(m.Owner),
+				Suspended: m.Suspended, Guest: m.Guest}, text)
 		}
 		return r, nil
 	}

@@ -203,6 +203,9 @@ func configured(c chat.ConfigureRoom, room chat.Summary) (out roomConfiguredJSON
 		}
 		_, sentence := historyRule(room)
 		text = "History of " + room.Name + ": " + sentence + "."
+		if room.SharedHistory && room.Guests > 0 {
+			text += " That includes " + format.Count(room.Guests, "guest") + "."
+		}
 	}
 	return out, text
 }

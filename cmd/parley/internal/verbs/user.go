@@ -79,10 +79,13 @@ func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *pas
 	if err != nil {
 		return err
 	}
+	notes := s.WatchInvites(ctx, name)
 	err = changeUser(ctx, s, chat.ResetPassword{Name: name}, render.AccountJSON{Name: name, State: "password reset"},
 		"has the new password, and is logged out everywhere.", "", password)
 	if err == nil {
-		warnOfInvites(ctx, s, name)
+		for _, text := range notes() {
+			s.Note("%s", text)
+		}
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"parley/cmd/internal/departure"
+	"parley/cmd/internal/invites"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
@@ -124,7 +125,7 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, overview.Remark(a))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, overview.RemarkWithFiles(a, cli.Size(a.FileBytes).Rounded()))
 	}
 	return t.Flush()
 }
@@ -149,16 +150,23 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	before, _ := readInvites(ctx, f.data) // only for a note
 	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error { return realnet.ResetPassword(ctx, f.data, args[0], password) })
 	if err == nil && account.Admin {
-		f.warnOfInvites(ctx, account.Name)
+		f.warnOfInvites(ctx, account.Name, before)
 	}
 	return f.report(err, args[0], "has the new password, and is logged out everywhere")
 }
 
-// warnOfInvites tells of invites that have outlived their creator's password. Below feature level 7 they do.
-func (f *userFlags) warnOfInvites(ctx context.Context, name string) {
-	open, _ := readInvites(ctx, f.data) // the password is set all the same
+// warnOfInvites tells of invites that have ended with their creator's password, or have outlived it, as they do below feature level 7.
+func (f *userFlags) warnOfInvites(ctx context.Context, name string, before []chat.OpenInvite) {
+	open, err := readInvites(ctx, f.data)
+	if err != nil { // the password is set all the same
+		return
+	}
+	for _, text := range invites.EndedWithPassword(name, before, open) {
+		fmt.Fprintln(f.io.Err, "parleyd:", text)
+	}
 	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
 		fmt.Fprintf(f.io.Err, "parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
 			"To end them: %s\n", name, cli.DirOf(f.data).Command("parleyd user role "+name+" member"))

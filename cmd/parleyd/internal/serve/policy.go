@@ -25,7 +25,7 @@ type policyFlags struct {
 	flags                     *pflag.FlagSet
 }
 
-var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password", "backup-every", "backup-keep"}
+var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password", "backup-every", "backup-keep", "hide-names", "guest-daily-files"}
 
 // teamSettings is what --team stands for.
 var teamSettings = []chat.Set{
@@ -33,12 +33,14 @@ var teamSettings = []chat.Set{
 	{Name: "login-policy", Value: "multi"},
 	{Name: "min-password", Value: "10"},
 	{Name: "backup-every", Value: "1d"},
+	{Name: "hide-names", Value: "on"},
+	{Name: "guest-daily-files", Value: "250MiB"},
 }
 
 func (p *policyFlags) add(cmd *cobra.Command) {
 	d := chat.DefaultSettings()
 	f := cmd.Flags()
-	f.BoolVar(&p.team, "team", false, "set up for a team: invites only, several devices each, passwords of 10 characters, daily backups; other flags win")
+	f.BoolVar(&p.team, "team", false, "set up for a team: invites only, several devices each, passwords of 10 characters, daily backups, hidden names, limited guests; other flags win")
 	f.StringVar(&p.auth, "auth", "password", "`HOW` people log in: password, or open, where anybody can log in to any account")
 	f.StringVar(&p.login, "login-policy", "exclusive", "the `POLICY` for an account's devices: exclusive allows one at a time, multi several")
 	f.StringVar(&p.registration, "registration", "open", "`WHO` can sign up: open (anybody), invite (people with an invite), or closed (nobody)")
@@ -47,6 +49,8 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	f.Int("min-password", 0, "a new password must have `N` characters")
 	f.String("backup-every", "off", "`time` between the backups of each server, such as 6h")
 	f.Int("backup-keep", chat.DefaultBackupKeep, "each server keeps its newest `N` backups")
+	f.String("hide-names", "off", "`WHETHER` an unknown name gets the same answer as a wrong password: on or off")
+	f.String("guest-daily-files", "off", "one guest may upload files of this `size` per day, such as 250MiB")
 	p.flags = f
 }
 
@@ -89,7 +93,7 @@ func (p *policyFlags) named() (list []chat.Set) {
 			list = append(list, set)
 		}
 	}
-	for _, name := range []string{"min-password", "backup-every", "backup-keep"} {
+	for _, name := range []string{"min-password", "backup-every", "backup-keep", "hide-names", "guest-daily-files"} {
 		if flag := p.flags.Lookup(name); flag.Changed {
 			list = append(list, chat.Set{Name: name, Value: flag.Value.String()})
 		}

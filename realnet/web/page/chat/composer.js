@@ -12,6 +12,7 @@ import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
 import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
 import { endsInBlock } from './markup.js';
+import { showGuests } from './guests.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
@@ -34,6 +35,7 @@ export class Composer {
   #hint = new MentionHint();
   #quote = el('div.context');
   #readOnly = el('div.readonly');
+  #guests = el('div.guests', { role: 'status' });
   #namesake = el('div.readonly');
   #suspended = el('div.readonly');
   #input = el('textarea', { rows: 1, dir: 'auto', ariaLabel: 'Message' });
@@ -46,7 +48,7 @@ export class Composer {
   #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#help, this.#emoji, this.#send);
   #inBlock = el('small', { hidden: true }, 'In a code block, Enter begins a new line. End it with ``` to send.');
   #typing = el('div.typing');
-  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#suspended, this.#readOnly, this.#inBlock, this.#form, this.#typing);
+  element = el('div.composer', this.#hint.element, this.#guests, this.#quote, this.#namesake, this.#suspended, this.#readOnly, this.#inBlock, this.#form, this.#typing);
   /** @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it */
   tray;
 
@@ -160,6 +162,7 @@ export class Composer {
     const written = edit?.text ?? text;
     this.element.style.minHeight = `${this.element.getBoundingClientRect().height}px`;
     this.#hint.show(this.#conversation);
+    showGuests(this.#guests, this.#conversation);
     this.#renderRights(Boolean(written || this.#draft.files));
     this.#renderTarget();
     this.#inBlock.hidden = this.#form.hidden || isTouchScreen() || !endsInBlock(written);

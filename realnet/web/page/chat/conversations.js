@@ -22,7 +22,7 @@ const summaries = new Map();
  * @type {Conversation}
  */
 export const NO_CONVERSATION = {
-  id: 0, name: '', partner: 0, first: 0, last: 0, lastIndex: 0, member: false, owner: false, read: 0, unread: 0, mentions: 0,
+  id: 0, name: '', partner: 0, guests: 0, first: 0, last: 0, lastIndex: 0, member: false, owner: false, read: 0, unread: 0, mentions: 0,
   topic: '', members: 0, private: false, archived: false, unreadReplies: 0, group: false, sharedHistory: false, ownersOnly: false, autoJoin: false,
   repliesOnly: false, added: false, erased: 0, retentionSec: 0, index: 0, gone: false,
 };

@@ -5,9 +5,9 @@ import { button, el, fill, toast } from '../lib/dom.js';
 import { isRoom, remember, remembered, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { NO_CONVERSATION, isWritable } from './conversations.js';
+import { admit } from './guests.js';
 import { mentionedNames } from './markup.js';
 import { isBroadcast } from './names.js';
-import { grant } from './namesake.js';
 import { labelOf, personOf } from './people.js';
 import { changeRoom } from './rooms.js';
 import { listed } from './text.js';
@@ -84,7 +84,7 @@ export class MentionHint {
     fill(this.element, names.length > 0 && [
       el('p', `${labels} ${names.length === 1 ? 'is' : 'are'} not here.`, addable.length > 0 && ` Add ${names.length === 1 ? labels : 'them'}?`,
         el('small', `People who are not in ${room.name} are not told of a mention.`)),
-      el('div.buttons', addable.map((name) => button(`Add ${labelOf(name)}`, () => grant(name, `Add to ${room.name}`, () => this.#add(room, name)))),
+      el('div.buttons', addable.map((name) => button(`Add ${labelOf(name)}`, () => admit(room, name, () => this.#add(room, name)))),
         button('Dismiss', () => this.#set(room, []), '.quiet')),
     ]);
   }

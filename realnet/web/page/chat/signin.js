@@ -73,6 +73,7 @@ export function signIn(why = '', unsent = []) {
     const who = { name: name.trim(), label: deviceLabel(), ...more };
     const reply = await request('POST', '/api/session', kind === 'signup' ? { signup: who, password } : { login: who, password });
     if (reply.code === 'E_LOGGED_IN_ELSEWHERE' && reply.result) return showTakeover({ name, password }, reply.result);
+    if (reply.code === 'E_TOO_MANY_DEVICES' && !who.takeover) return showTooManyDevices({ name, password });
     const inDoubt = reply.class === 'CLASS_UNKNOWN' || (reply.repeated && reply.code);
     if (inDoubt && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
     if (reply.code === 'E_SHORT_PASSWORD') await refreshPolicy();
@@ -115,6 +116,12 @@ export function signIn(why = '', unsent = []) {
         return submit('login', values, { takeover: true });
       }),
       el('p.hint', button('Back', showLogin, '.link')));
+  }
+
+  /** @param {Values} values */
+  function showTooManyDevices(values) {
+    showCard('You have too many devices', 'A browser counts until it signs out, even a private window that was closed. Signing in here signs out the device that was idle longest.',
+      form([], 'Sign in here', () => submit('login', values, { takeover: true })), el('p.hint', button('Back', showLogin, '.link')));
   }
 
   if (policy.closedRegistration || (!invite && (why || lastName || policy.inviteOnly))) showLogin();

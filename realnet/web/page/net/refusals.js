@@ -63,7 +63,7 @@ const TEXTS = {
   E_BAD_GROUP: 'A group has 3 to 9 people, counting you. For more, create a room.',
   E_BAD_CHOICE: 'The servers do not take this choice. Load the page again.',
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
-  E_BAD_PASSWORD: 'That password is wrong.',
+  E_BAD_PASSWORD: (reply) => (reply.why ? 'That name or password is wrong.' : 'That password is wrong.'),
   E_BAD_REQUEST: (reply) => (!knowsLevel7() ? 'This server runs an older version of Parley. This works once it is upgraded.'
     : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`),
   E_BAD_TEXT: limited('The text has characters that cannot be stored.'),
@@ -102,7 +102,7 @@ const TEXTS = {
   E_TOO_LATE: 'A message can be changed for one day only.',
   E_TOO_MANY_CHOICES: 'You have 1,000 stars, saved messages and closed conversations. Remove some first.',
   E_TOO_MANY_BLOCKED: `You cannot block more people. ${setting('max-blocked')}`,
-  E_TOO_MANY_DEVICES: `This account has too many devices. Sign out one of them, under Settings and Devices. ${setting('max-devices')}`,
+  E_TOO_MANY_DEVICES: `This account has too many devices. Sign out one of them, under Settings and Devices, or ask an administrator to. ${setting('max-devices')}`,
   E_TOO_MANY_GUESSES: (reply) => `Too many wrong passwords. ${again(reply)}`,
   E_TOO_MANY_NAMES: limited('This room has too many old names. Free one of them first.'),
   E_TOO_MANY_REACTIONS: limited('This message has too many reactions.'),

@@ -2,7 +2,7 @@
 
 /** @import { Section } from './admin.js' */
 import { $, button, checkbox, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
-import { count } from '../../lib/numbers.js';
+import { count, size } from '../../lib/numbers.js';
 import { hasErasure, hasLevel8, knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
@@ -31,7 +31,7 @@ const stateOf = (a) => (a.suspended ? tag('Suspended', true) : isUnclaimed(a) ? 
 
 /** @param {Account & {shown: string}} a shown: its display name */
 const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online',
-  a.tokenHolder && `token given to ${a.tokenHolder}`].filter(Boolean).join(' · ');
+  a.fileBytes && `${size(a.fileBytes)} of files`, a.tokenHolder && `token given to ${a.tokenHolder}`].filter(Boolean).join(' · ');
 
 /** @returns {Section} */
 export function accountsSection() {
@@ -165,9 +165,9 @@ async function createLink(name, uid, isInvite = false) {
 
 /** @param {string} name @param {number} uid */
 function offerReset(name, uid) {
-  const setPassword = () => formDialog(`New password for ${name}`, newPasswordField('newPassword', 'All their devices are signed out.'), 'Set password',
+  const setPassword = () => formDialog(`New password for ${name}`, newPasswordField('newPassword', 'All their devices are signed out, and the invites and reset links that they made end.'), 'Set password',
     (passwords) => change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)));
-  const text = `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out. `
+  const text = `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out, and their invites end. `
     + `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
   dialog(`Reset the password of ${name}`, form(el('p', text), 'Create a reset link', () => createLink(name, uid)),
     el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'));

@@ -66,7 +66,8 @@ function renderCase({ m, where, reports }) {
   return el('li',
     el('p', el('b', authorOf(m.name, m.program)), ' ', el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited')),
     el('div.said', m.body ? textOf(m) && renderText(textOf(m)) : el('p.notice', whyNoText(m)), files.length && renderFiles({ ...m, files }, id)),
-    el('ul.reasons', reports.map(({ by, date, reason }) => el('li', 'Reported by ', nameOf(by), reason && [': ', el('bdi', reason)], ' ', el('small', dateAndTime(date))))),
+    el('ul.reasons', reports.map(({ id: position, by, date, reason }) => el('li', 'Reported by ', nameOf(by), reason && [': ', el('bdi', reason)], ' ', el('small', dateAndTime(date)),
+      m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text is erased.'))))),
     el('div.buttons', m.body && Object.assign(button('Remove', async () => (await erasing()).remove(m)), { id: `${id}-remove` }),
       Object.assign(button('Dismiss', dismiss), { id: `${id}-dismiss` }),
       joined().some((c) => c.id === m.conversation && c.first <= m.seq) && el('a', { href: linkToMessage(m) }, 'Show in its conversation')));

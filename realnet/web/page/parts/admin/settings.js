@@ -21,6 +21,7 @@ const WORDS = {
     'login-policy': ['Devices at a time', 'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.'],
     'contact': ['Whom to ask', 'Shown under “Forgot your password?”, also to strangers.'],
     'min-password': ['Shortest password', 'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.'],
+    'hide-names': ['Hide who has an account', 'Whether a sign-in with an unknown name gets the same answer as a wrong password.'],
     'auth': ['Passwords', 'Whether signing in needs one. This is fixed when a cluster is made.'],
     'max-devices': ['Devices per account', 'How many browsers and terminals one account can be signed in on.'],
     'max-logins': ['Sign-ins per day', 'How often one account can sign in on a new device in a day.'],
@@ -51,6 +52,7 @@ const WORDS = {
   'Files': {
     'max-file': ['Largest file', 'How large one file can be, such as 100MiB or 2GiB.'],
     'file-quota': ['Files per account', 'How much the files of one account can take in all, such as 10GiB. With off there is no limit.'],
+    'guest-daily-files': ['Uploads of a guest per day', 'How much one guest can upload in a day, such as 250MiB. With off there is no limit.'],
     'file-quota-cluster': ['Files in all', 'How much all files can take together, such as 500GiB. With off only the disks or the bucket limit them.'],
   },
   'Notifications': {
@@ -74,7 +76,7 @@ const WORDS = {
 const CHOICES = {
   'registration=open': 'Anybody', 'registration=invite': 'Invited people', 'registration=closed': 'Nobody',
   'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
-  'auth=password': 'Needed', 'auth=open': 'None',
+  'auth=password': 'Needed', 'auth=open': 'None', 'hide-names=on': 'On', 'hide-names=off': 'Off',
   'take-back=day': 'For a day', 'take-back=always': 'At any age', 'edit=day': 'For a day', 'edit=always': 'At any age',
   'push=on': 'On', 'push=off': 'Off', 'backup-recipient=off': 'Off',
 };

@@ -10,6 +10,7 @@ import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
+import { endedInvites } from './consequences.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
 
@@ -61,7 +62,7 @@ async function showBlocked() {
 }
 
 function changePassword() {
-  const fields = [passwordField(), newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others')];
+  const fields = [passwordField(), newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others'), endedInvites(state.me.name)];
   formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
     await runNow({ passwd: { closeOthers: Boolean(others) } }, passwords);
     toast('Your password is changed.');

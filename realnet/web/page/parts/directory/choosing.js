@@ -26,9 +26,9 @@ export function showDirectory() {
 }
 
 /** @param {string} title @param {(name: string) => boolean} leaveOut @param {(name: string) => unknown} take */
-export function chooseOne(title, leaveOut, take) {
+export function chooseOne(title, leaveOut, take, hint = '') {
   const list = new PeopleList({ label: 'Name', leaveOut, row: (name) => personButton(name, () => take(name)) });
-  dialog(title, list.field, list.element);
+  dialog(title, hint && el('p.hint', hint), list.field, list.element);
   list.start();
 }
 

@@ -84,7 +84,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
   const unarchive = () => configure('UNARCHIVE').catch((error) => {
     throw error.code === 'E_NAME_TAKEN' ? new Error(`Another room has the name ${title} now. Its owner must rename it and free that name first.`) : error;
   });
-  const share = () => confirm('Share the history?', `All members of ${title}, also later ones, can read everything that was ever said in it.`, 'Share',
+  const share = () => confirm('Share the history?', `All members of ${title}, also later ones${c.guests ? ' and its guests' : ''}, can read everything that was ever said in it.`, 'Share',
     () => configure('SHARE_HISTORY'), '.primary');
   const hide = () => confirm('Hide the history?', 'Each member, you too, can then read only what was said since they joined.', 'Hide', () => configure('HIDE_HISTORY'));
 

@@ -9,6 +9,7 @@ import { hasLevel8, isRoom, knowsLevel7, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { alertsOf, isWritable, linkTo, loadConversations } from '../../chat/conversations.js';
+import { admit } from '../../chat/guests.js';
 import { grant } from '../../chat/namesake.js';
 import { administration, notifying } from '../../chat/on_demand.js';
 import { avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from '../../chat/people.js';
@@ -17,6 +18,7 @@ import { renderLine, renderPlain } from '../../chat/text.js';
 import { showCard } from './card.js';
 import { chooseOne } from './choosing.js';
 import { cleanRooms, leaveRooms } from './cleanup.js';
+import { afterLeaving, hiddenHistory, stoppedHooks } from './consequences.js';
 import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './room_settings.js';
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
@@ -31,7 +33,7 @@ const plain = (text) => text.normalize('NFKD').toLowerCase().replace(/[\u0300-\u
 
 /** @param {Received.Summary} c */
 const renderListed = (c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', headingOf(c)),
-  el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
+  el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member'), c.guests && count(c.guests, 'guest')].filter(Boolean).join(' · '),
     c.topic && [' · ', renderPlain(c.topic, Infinity)])));
 
 // browseRooms fetches all rooms, so that its filter also finds those that it does not show yet.
@@ -160,12 +162,12 @@ export function renderRoom(listing, showAgain) {
   };
   const inside = new Set(members.map((m) => m.name));
   const add = () => chooseOne(`Add to ${title}`, (user) => inside.has(user),
-    (user) => grant(user, `Add to ${title}`, change('INVITE', { user })));
+    (user) => admit(c, user, change('INVITE', { user })), hiddenHistory(c));
   const setTopic = () => formDialog(`Topic of ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
   const archive = () => confirm(`Archive ${title}?`,
-    'Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.', 'Archive',
+    ['Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.', stoppedHooks(c)], 'Archive',
     () => changeRoom('ARCHIVE', c));
-  const leave = () => confirm(`Leave ${title}?`, c.private || state.me.guest ? 'You will not see its messages again.' : 'It disappears from your list.', 'Leave',
+  const leave = () => confirm(`Leave ${title}?`, afterLeaving(c), 'Leave',
     () => changeRoom('LEAVE', c));
   /** @param {string} user */
   const remove = (user) => confirm(`Remove ${labelOf(user)} from ${title}?`,
@@ -183,7 +185,8 @@ export function renderRoom(listing, showAgain) {
     el('ul.rows.members', members.map((m) => el('li', cardButton(m.name), m.owner && el('small', 'owner'), manages && el('span.changes',
       m.owner ? button('Make member', () => demote(m.name), '.quiet')
         : button('Make owner', () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })), '.quiet'),
-      m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet'))))),
+      m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet')),
+    !manages && m.ownGuest && c.member && !c.archived && el('span.changes', button('Remove', () => remove(m.name), '.quiet'))))),
   ];
 }
 

@@ -22,6 +22,7 @@ export function report(m) {
   const fields = [
     renderSubject(m),
     el('p', 'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. '
+      + 'An edit erases the reported text, so quote what matters. '
       + 'The author is not told, unless they are an administrator.'),
     field('Reason (optional)', 'reason', { required: false, maxLength: MAX_REASON, autocapitalize: 'sentences', spellcheck: true }),
   ];

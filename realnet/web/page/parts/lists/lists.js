@@ -24,6 +24,7 @@ import { when } from '../../chat/text.js';
  * @property {(items: Item[]) => Item[]} choose those that are shown, in their order
  * @property {(item: Item) => Element} render
  * @property {string} empty
+ * @property {(items: Item[]) => string} [lacks] says what the whole list does not have
  */
 
 /** @type {{items: Item[], render(): void, isShown(): boolean} | null} the list that was opened last */
@@ -60,11 +61,18 @@ export const showThreads = (isShown) => show(isShown, {
   empty: 'You follow no threads yet. You follow one when you begin it, reply in it, or are mentioned in it.',
 });
 
+/** @param {Received.Summary[]} rooms as they were before the list was read @returns {Kind['lacks']} */
+const unlistedMentions = (rooms) => (items) => {
+  const names = rooms.filter((c) => c.mentions > items.filter(({ m }) => m.conversation === c.id && m.seq > c.read).length).map(titleOf).join(', ');
+  return names && `More unread mentions wait in ${names}. This list lacks those from before the servers were upgraded.`;
+};
+
 /** @param {() => boolean} isShown */
 export const showMentions = (isShown) => show(isShown, {
   fetch: pages({ kind: 'LIST_KIND_MENTIONS' }),
   choose: (items) => items.filter(hasText),
   render: (item) => renderItem(item, linkToMessage(item.m), isUnread(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
+  lacks: unlistedMentions(joined().map((c) => ({ ...c }))),
   empty: 'Nobody has mentioned you yet. Messages with your name, with @channel or @here, and replies to you are listed here.',
 });
 
@@ -106,7 +114,7 @@ async function show(isShown, kind) {
     render() {
       const items = kind.choose(list.items);
       reconcile(rows, items, ({ m, part }) => JSON.stringify([m.index, part, m.edited, activityOf(m)]), kind.render);
-      fill(hint, items.length === 0 && !next && kind.empty);
+      fill(hint, !next && (kind.lacks?.(list.items) || (items.length === 0 && kind.empty)));
     },
   };
   async function extend() {

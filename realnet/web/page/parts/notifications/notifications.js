@@ -5,10 +5,12 @@
 //   messages.js  which messages the page itself notifies of, on a device without Web Push
 //   shown.js     showing a notification, and closing it when its message is read
 //   dialog.js    the dialog, the offer, and the sign of a pause
+//   travel.js    the offer to move quiet hours to this device's time zone
 //   refusals.js  the words for what servers refuse
 
 import './refusals.js';
 import './messages.js';
+import './travel.js';
 
 export { setAlerts } from './account.js';
 export { forgetDevice } from './device.js';

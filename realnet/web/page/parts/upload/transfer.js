@@ -21,6 +21,7 @@ const LIMITS = {
   'max-file': 'A file can have up to #. Make it smaller, or ask an operator to raise the setting max-file.',
   'file-quota': 'Your files can take # in all. Remove some from your drafts, or ask an operator to raise the setting file-quota.',
   'file-quota-cluster': 'All files here can take # together. Ask an operator to raise the setting file-quota-cluster.',
+  'guest-daily-files': 'A guest can upload # in a day. Try again tomorrow, or ask an administrator to raise the setting guest-daily-files.',
   'waiting-files': 'You have # files that are in no message yet. Send or remove those in your drafts. The others expire after a day.',
 };
 

@@ -1,0 +1,39 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/cmd/internal/invites"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// WatchInvites comes before an account's password is changed. What it returns says afterwards what has become of that account's invites.
+func (s *Session) WatchInvites(ctx context.Context, name string) (notes func() []string) {
+	list := func() ([]chat.OpenInvite, bool) {
+		ctx, cancel := context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(5*time.Second)))
+		defer cancel()
+		reply, _ := s.Query(ctx, replica.ListInvites{}, problem.Details{}) // the password is set all the same
+		if reply.Invites == nil {
+			return nil, false
+		}
+		return reply.Invites.Open, true
+	}
+	before, _ := list()
+	return func() []string {
+		after, known := list()
+		switch {
+		case !known:
+			return nil
+		case slices.ContainsFunc(after, func(v chat.OpenInvite) bool { return format.SameName(v.By, name) }):
+			return []string{fmt.Sprintf("the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
+				"Another administrator than %[1]s can end them: parley user role %[1]s member", name)}
+		}
+		return invites.EndedWithPassword(name, before, after)
+	}
+}

@@ -1,0 +1,104 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Some changes of a room do more than their names say. Everybody is told afterwards, and a person at a terminal is asked first if the
+// effect cannot be undone. The command works without these look-ups, so they are brief, and their errors do not count.
+
+func briefly(ctx context.Context, s *cluster.Session) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(lookUpWithin)))
+}
+
+// roomWithMember gives a room and one of its members. What is not found is zero.
+func roomWithMember(ctx context.Context, s *cluster.Session, in chat.Where, name string) (room chat.Summary, member chat.RoomMember) {
+	l, err := s.Listing(ctx, replica.ListMembers{Room: in}, in.Name)
+	if err != nil || len(l.Conversations) == 0 {
+		return room, member
+	}
+	for _, m := range l.Members {
+		if strings.EqualFold(m.Name, name) {
+			member = m
+		}
+	}
+	return l.Conversations[0], member
+}
+
+func hidesHistory(room chat.Summary) bool { return room.Private && !room.SharedHistory }
+
+func guestReads(name string, room chat.Summary) string {
+	if hidesHistory(room) {
+		return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that is said in %s from now on", name, room.Name))
+	}
+	return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that was ever said in %s", name, room.Name))
+}
+
+// lastReader warns the only member of a private room who leaves it. It is empty for any other change.
+func lastReader(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []string {
+	if c.Op != chat.LeaveRoom {
+		return nil
+	}
+	ctx, cancel := briefly(ctx, s)
+	defer cancel()
+	if room, _ := roomWithMember(ctx, s, c.Room, ""); room.Private && room.Member && room.Members == 1 {
+		return []string{safe.Text(room.Name) + " is private and has no other member: without you, nobody can read it or open it again"}
+	}
+	return nil
+}
+
+// warning plans the question before a change. The plan has no job.
+func (v roomVerb) warning(name, user string) cluster.Planner {
+	in := chat.ParseWhere(name)
+	return func(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
+		if v.op != chat.InviteMember {
+			return cluster.Plan{Warning: lastReader(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}), Question: "Leave it?"}, nil
+		}
+		ctx, cancel := briefly(ctx, s)
+		defer cancel()
+		reply, _ := s.Query(ctx, replica.ListPeople{Only: user}, problem.Details{})
+		if reply.People == nil || len(reply.People.List) == 0 || !reply.People.List[0].Guest {
+			return p, nil
+		}
+		if room, member := roomWithMember(ctx, s, in, user); room.Member && member.UID == 0 {
+			p = cluster.Plan{Warning: []string{guestReads(user, room)}, Question: "Add the guest?"}
+		}
+		return p, nil
+	}
+}
+
+// roomNotes tells what a change has done besides.
+func roomNotes(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, id chat.ConversationID) (notes []string) {
+	ctx, cancel := briefly(ctx, s)
+	defer cancel()
+	in, word := chat.Where{ID: id}, safe.Text(shell.Word(c.Room.Name))
+	switch c.Op {
+	case chat.InviteMember:
+		room, member := roomWithMember(ctx, s, in, c.User)
+		if member.Guest {
+			undo := "you can"
+			if !member.OwnGuest && !room.Owner {
+				undo = "whoever manages the room can"
+			}
+			notes = append(notes, fmt.Sprintf("%s; %s undo that: %s", guestReads(c.User, room), undo, s.Complete("parley room remove "+word+" "+c.User)))
+		} else if hidesHistory(room) && room.Last > 1 {
+			notes = append(notes, "new members do not see earlier messages, until an owner runs "+s.Complete("parley room share "+word))
+		}
+	case chat.ArchiveRoom:
+		hooks, _ := askHooks(ctx, s, in)
+		for _, h := range hooks {
+			notes = append(notes, fmt.Sprintf("the webhook %s is refused from now on: give its sender a webhook of another room, or run %s",
+				safe.Text(h.Name), s.Complete("parley room unarchive "+word)))
+		}
+	}
+	return notes
+}

@@ -1,0 +1,47 @@
+package replica_test
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// With hide-names, an unknown name costs a check of the password, gets the very reply of a wrong one, and leaves no entry.
+// The operator hears of both, but not what was typed as the unknown name.
+func TestHiddenNames(t *testing.T) {
+	a := start(t, func(s *chat.Settings) { s.OpenAuth, s.HideNames = false, true })
+	newest(a)
+	a.slow = true
+	var replies []replica.Reply
+	for i, c := range [][2]string{{"ADA", "ada"}, {"nobody", ""}} {
+		p := device(byte(10 + i))
+		a.step(replica.Calls{List: []replica.Call{{Conn: 9, ID: 1, Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "there",
+			Command: chat.Login{Name: c[0], Token: chat.Token(p.tok)}}}})
+		var out replica.Output
+		a.m.Step(a.now, replica.Verified{ID: a.unseen[i].ID}, &out)
+		if want := (replica.Note{Kind: replica.WrongGuess, Name: c[1], Origin: "there"}); !slices.Contains(out.Notes, want) || out.Save != nil {
+			t.Errorf("%s: notes %+v, save %v", c[0], out.Notes, out.Save)
+		}
+		replies = append(replies, out.Replies...)
+	}
+	if len(replies) != 2 || !reflect.DeepEqual(replies[0], replies[1]) || replies[0].Code != string(replica.BadPassword) {
+		t.Errorf("the replies are %+v", replies)
+	}
+}
+
+// Thousands of threads are marked at once, and conversations after them. A flood still gets only the rate.
+func TestMarksOfThreadsDoNotWait(t *testing.T) {
+	a := start(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 5, 20 })
+	ada := newest(a)
+	a.apply(ada, chat.Send{To: chat.General, Body: "root"})
+	mark := chat.MarkThread{In: general, Root: 1, Seq: 1}
+	for range 5000 + 4*20 {
+		a.apply(ada, mark)
+	}
+	a.apply(ada, chat.MarkRead{In: general, Seq: 1})
+	a.want(a.do(ada, mark), session.NotApplied, string(replica.Rate))
+}

@@ -1,0 +1,46 @@
+package realnet
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"time"
+
+	"parley/core/replica"
+)
+
+// Strangers decide how many passwords are wrong, so the log gets only so many lines about them in each guessPeriod. The limit for one
+// account keeps guesses at it, or at unknown names, from hiding those at another.
+const (
+	guessPeriod    = 10 * time.Minute
+	guessLines     = 200
+	guessLinesEach = 3 // of each kind, for one account
+)
+
+// guessLog counts and logs wrong passwords. The loop owns it.
+type guessLog struct {
+	wrong, refused uint64
+	since          time.Duration  // the period began then
+	logged         []replica.Note // in this period
+}
+
+func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
+	write, text, total := log.Info, "wrong password", &g.wrong
+	if n.Kind == replica.GuessRefused {
+		write, text, total = log.Warn, "too many wrong passwords: further ones have to wait", &g.refused
+	}
+	*total++
+	if now-g.since >= guessPeriod {
+		g.since, g.logged = now, nil
+	}
+	alike := 0
+	for _, other := range g.logged {
+		if other.Kind == n.Kind && other.Name == n.Name {
+			alike++
+		}
+	}
+	if alike < guessLinesEach && len(g.logged) < guessLines && !slices.Contains(g.logged, n) {
+		g.logged = append(g.logged, n)
+		write(text, "name", cmp.Or(n.Name, "(unknown)"), "from", n.Origin)
+	}
+}

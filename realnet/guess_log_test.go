@@ -1,0 +1,30 @@
+package realnet
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"parley/core/replica"
+)
+
+// Every guess is counted. The log stays short, and a flood at other names does not hide an account.
+func TestGuessLogIsBounded(t *testing.T) {
+	var text strings.Builder
+	var g guessLog
+	log := slog.New(slog.NewTextHandler(&text, nil))
+	ada := replica.Note{Kind: replica.GuessRefused, Name: "ada", Origin: "192.0.2.1"}
+	for i := range 1000 {
+		g.note(log, 0, replica.Note{Kind: replica.WrongGuess, Origin: fmt.Sprint(i)})
+	}
+	for i := range 1000 {
+		g.note(log, 0, ada)
+		g.note(log, 0, replica.Note{Kind: replica.WrongGuess, Name: fmt.Sprint(i)})
+	}
+	g.note(log, guessPeriod, ada)
+	lines, hers := strings.Count(text.String(), "\n"), strings.Count(text.String(), "name=ada from=192.0.2.1")
+	if lines != guessLines+1 || hers != 2 || g.wrong != 2000 || g.refused != 1001 {
+		t.Errorf("%d lines, %d of ada; %d wrong, %d refused", lines, hers, g.wrong, g.refused)
+	}
+}

@@ -1,0 +1,32 @@
+// People from outside the team read along in some conversations. The page says so where one writes, and before a guest is added.
+
+/** @import { Conversation } from './conversations.js' */
+import { button, confirm, fill, thisDialog } from '../lib/dom.js';
+import { count } from '../lib/numbers.js';
+import { hasLevel8, isRoom, state } from '../lib/state.js';
+import { askNow } from '../net/connection.js';
+import { grant } from './namesake.js';
+import { askAbout, labelOf, othersIn, personOf, titleOf } from './people.js';
+import { showDetails } from './rooms.js';
+
+/** @param {HTMLElement} place @param {Conversation} c */
+export function showGuests(place, c) {
+  const guests = state.me.guest ? 0 : isRoom(c) ? c.guests : othersIn(c).filter((name) => personOf(name)?.guest).length;
+  const text = guests ? `${count(guests, 'guest reads', 'guests read')} here` : '';
+  if (place.textContent !== text) fill(place, text && button(text, showDetails, '.link'));
+}
+
+/**
+ * admit lets add make somebody a member. It asks first about a namesake, and about a guest.
+ * @param {Received.Summary} room @param {string} name @param {() => Promise<unknown>} add
+ */
+export async function admit(room, name, add) {
+  const [isShown, label] = [thisDialog(), `Add to ${titleOf(room)}`];
+  await askAbout([name], askNow);
+  if (!personOf(name)?.guest) return grant(name, label, add);
+  const warning = `${labelOf(name)} is a guest from outside the team, and will read all that `
+    + (room.private && !room.sharedHistory ? `is said in ${titleOf(room)} from now on.` : `was ever said in ${titleOf(room)}.`);
+  if (!isShown()) throw new Error(`${labelOf(name)} is a guest. Nothing was changed.`);
+  const who = hasLevel8() || room.owner ? 'You' : 'Only somebody who manages the room';
+  return confirm('Add a guest?', `${warning} ${who} can remove them again, under Details.`, 'Add the guest', () => grant(name, label, add), '.primary');
+}

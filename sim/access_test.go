@@ -1,0 +1,38 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"parley/internal/tier"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Under faults, takeovers replace devices and guests reach their daily limit. The model and the judge agree with the servers.
+func TestTakeoversAndGuestUploads(t *testing.T) {
+	tier.Nightly(t, "sweeps")
+	for mark, fits := range map[Mark]func(*Plan) bool{
+		coverage.IdlestDeviceReplaced: func(p *Plan) bool {
+			p.Knobs.MaxDevices = 2
+			return p.Multi && !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "crowd" })
+		},
+		coverage.GuestOverDailyFiles: func(p *Plan) bool {
+			return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoUpload })
+		},
+	} {
+		met := 0
+		for seed, left := uint64(0), 20; left > 0; seed++ {
+			if p := Generate(seed, Std); fits(&p) {
+				r := Run(p)
+				judge(t, fmt.Sprint("-run TestTakeoversAndGuestUploads # seed ", seed), &r)
+				met, left = met+r.Stats.Marks[mark], left-1
+			}
+		}
+		if t.Logf("%d times: %s", met, mark); met == 0 {
+			t.Errorf("no world has met this: %s", mark)
+		}
+	}
+}

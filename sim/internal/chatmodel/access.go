@@ -1,0 +1,70 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// The rules of level Upkeep for signing in, and for guests.
+
+// replaceIdlest ends a device for a takeover: one without a lease if there is any.
+func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
+	if !c.Takeover || m.at.Level < chat.Upkeep {
+		return false
+	}
+	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.leaseEnd, y.leaseEnd) })
+	if idle := filter(a.Devices, func(d *Device) bool { return !d.leased }); len(idle) > 0 {
+		d = slices.MinFunc(idle, func(x, y *Device) int { return cmp.Compare(x.seen, y.seen) })
+	}
+	m.observer.Met(coverage.IdlestDeviceReplaced)
+	m.endDevice(d, "a new sign-in to your account, which had reached its limit of devices")
+	return true
+}
+
+// unknownName refuses a login. A leader that knows of hide-names lets none into the log without a right password.
+func (m *Model) unknownName(e *Entry) chat.Result {
+	if hide := m.settings.texts["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
+		m.want.knowable = max(1, hide.changed())
+	}
+	return refusal(chat.NoSuchUser)
+}
+
+func (v *Conversation) guests(pos uint64) int {
+	return count(v.memberships, func(member *Membership) bool { return member.has(pos) && member.Account.guest.at(pos) })
+}
+
+func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
+	return member.Account.guest.at(pos) && !member.owner.at(pos) && member.inviter() == a && !member.In.IsGroup()
+}
+
+// showGuests tells the members that a guest has come or gone, where no notice does.
+func (m *Model) showGuests(v *Conversation, user *Account) {
+	if m.at.Level >= chat.Upkeep && user.Guest() {
+		for _, member := range v.Members {
+			m.countChanged(member.Account, v.ID)
+		}
+	}
+}
+
+// uploadDay is a guest's day with one more file, or zero if no limit applies. Workloads set the limit to less than 1,000 bytes.
+func (m *Model) uploadDay(a *Account, size int64, pos uint64, time int64) (writingDay, chat.Result) {
+	text := m.settings.texts["guest-daily-files"].at(pos)
+	most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
+	if err != nil || a == nil || !a.guest.at(pos) {
+		return writingDay{}, chat.Result{}
+	}
+	spent := a.uploads.at(pos)
+	if spent.bytes == 0 || time-spent.since >= day {
+		spent = writingDay{since: time}
+	}
+	if spent.bytes += size; spent.bytes > most {
+		m.observer.Met(coverage.GuestOverDailyFiles)
+		return writingDay{}, chat.Result{Code: chat.Quota, Label: "guest-daily-files=" + text}
+	}
+	return spent, chat.Result{}
+}
