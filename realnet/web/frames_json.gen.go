@@ -288,6 +288,7 @@ func appendSummaryJSON(b []byte, m *wire.Summary) []byte {
 	b = append(strconv.AppendUint(append(b, `"members":`...), uint64(m.GetMembers()), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"private":`...), m.GetPrivate()), ',')
 	b = append(strconv.AppendBool(append(b, `"archived":`...), m.GetArchived()), ',')
+	b = append(strconv.AppendUint(append(b, `"guests":`...), uint64(m.GetGuests()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"unreadReplies":`...), m.GetUnreadReplies(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"group":`...), m.GetGroup()), ',')
 	b = append(strconv.AppendBool(append(b, `"sharedHistory":`...), m.GetSharedHistory()), ',')
@@ -683,6 +684,8 @@ func appendRoomMemberJSON(b []byte, m *wire.RoomMember) []byte {
 	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
 	b = append(strconv.AppendBool(append(b, `"owner":`...), m.GetOwner()), ',')
 	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
+	b = append(strconv.AppendBool(append(b, `"guest":`...), m.GetGuest()), ',')
+	b = append(strconv.AppendBool(append(b, `"ownGuest":`...), m.GetOwnGuest()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -718,6 +721,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(strconv.AppendBool(append(b, `"online":`...), m.GetOnline()), ',')
 	b = append(strconv.AppendUint(append(b, `"queued":`...), m.GetQueued(), 10), ',')
 	b = append(strconv.AppendInt(append(b, `"recreated":`...), m.GetRecreated(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"fileBytes":`...), m.GetFileBytes(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"guest":`...), m.GetGuest()), ',')
 	b = append(strconv.AppendBool(append(b, `"bot":`...), m.GetBot()), ',')
 	b = append(strconv.AppendBool(append(b, `"hasToken":`...), m.GetHasToken()), ',')

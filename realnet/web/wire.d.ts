@@ -790,6 +790,7 @@ declare namespace Received {
     members: number;
     private: boolean;
     archived: boolean;
+    guests: number;
     unreadReplies: number;
     group: boolean;
     sharedHistory: boolean;
@@ -931,6 +932,8 @@ declare namespace Received {
     name: string;
     owner: boolean;
     suspended: boolean;
+    guest: boolean;
+    ownGuest: boolean;
   };
 
   type InviteList = {
@@ -974,6 +977,7 @@ declare namespace Received {
     online: boolean;
     queued: number;
     recreated: number;
+    fileBytes: number;
     guest: boolean;
     bot: boolean;
     hasToken: boolean;

@@ -2423,6 +2423,7 @@ type Account struct {
 	Online        bool                   `protobuf:"varint,6,opt,name=online,proto3" json:"online,omitempty"`
 	Queued        uint64                 `protobuf:"varint,7,opt,name=queued,proto3" json:"queued,omitempty"`
 	Recreated     int64                  `protobuf:"varint,8,opt,name=recreated,proto3" json:"recreated,omitempty"` // date at which an earlier account of this name was deleted
+	FileBytes     int64                  `protobuf:"varint,110,opt,name=file_bytes,json=fileBytes,proto3" json:"file_bytes,omitempty"`
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`
 	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
 	HasToken      bool                   `protobuf:"varint,291,opt,name=has_token,json=hasToken,proto3" json:"has_token,omitempty"`         // a bot can log in
@@ -2514,6 +2515,13 @@ func (x *Account) GetQueued() uint64 {
 func (x *Account) GetRecreated() int64 {
 	if x != nil {
 		return x.Recreated
+	}
+	return 0
+}
+
+func (x *Account) GetFileBytes() int64 {
+	if x != nil {
+		return x.FileBytes
 	}
 	return 0
 }
@@ -7602,6 +7610,7 @@ type Summary struct {
 	Members       uint32                 `protobuf:"varint,13,opt,name=members,proto3" json:"members,omitempty"`
 	Private       bool                   `protobuf:"varint,14,opt,name=private,proto3" json:"private,omitempty"`
 	Archived      bool                   `protobuf:"varint,15,opt,name=archived,proto3" json:"archived,omitempty"`
+	Guests        uint32                 `protobuf:"varint,110,opt,name=guests,proto3" json:"guests,omitempty"`                                    // of members
 	UnreadReplies uint64                 `protobuf:"varint,210,opt,name=unread_replies,json=unreadReplies,proto3" json:"unread_replies,omitempty"` // of unread, so many are shown only in threads
 	Group         bool                   `protobuf:"varint,211,opt,name=group,proto3" json:"group,omitempty"`
 	SharedHistory bool                   `protobuf:"varint,212,opt,name=shared_history,json=sharedHistory,proto3" json:"shared_history,omitempty"`
@@ -7750,6 +7759,13 @@ func (x *Summary) GetArchived() bool {
 	return false
 }
 
+func (x *Summary) GetGuests() uint32 {
+	if x != nil {
+		return x.Guests
+	}
+	return 0
+}
+
 func (x *Summary) GetUnreadReplies() uint64 {
 	if x != nil {
 		return x.UnreadReplies
@@ -7819,6 +7835,8 @@ type RoomMember struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Owner         bool                   `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	Suspended     bool                   `protobuf:"varint,100,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	Guest         bool                   `protobuf:"varint,110,opt,name=guest,proto3" json:"guest,omitempty"`
+	OwnGuest      bool                   `protobuf:"varint,111,opt,name=own_guest,json=ownGuest,proto3" json:"own_guest,omitempty"` // the caller has added this guest, and may remove it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7877,6 +7895,20 @@ func (x *RoomMember) GetOwner() bool {
 func (x *RoomMember) GetSuspended() bool {
 	if x != nil {
 		return x.Suspended
+	}
+	return false
+}
+
+func (x *RoomMember) GetGuest() bool {
+	if x != nil {
+		return x.Guest
+	}
+	return false
+}
+
+func (x *RoomMember) GetOwnGuest() bool {
+	if x != nil {
+		return x.OwnGuest
 	}
 	return false
 }
@@ -11453,6 +11485,8 @@ type StatusReply struct {
 	NoAdministrator bool                   `protobuf:"varint,102,opt,name=no_administrator,json=noAdministrator,proto3" json:"no_administrator,omitempty"` // the cluster has accounts, and no person who can sign in as an administrator
 	WarningTopics   []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`        // one for each of warnings; it stays the same while the text changes
 	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`           // the topics of the problems that administrators know of
+	WrongPasswords  uint64                 `protobuf:"varint,110,opt,name=wrong_passwords,json=wrongPasswords,proto3" json:"wrong_passwords,omitempty"`    // since this server started
+	RefusedGuesses  uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
 	Files           *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
 	WebPush         *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
 	Erasure         *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
@@ -11846,6 +11880,20 @@ func (x *StatusReply) GetToldWarnings() []string {
 		return x.ToldWarnings
 	}
 	return nil
+}
+
+func (x *StatusReply) GetWrongPasswords() uint64 {
+	if x != nil {
+		return x.WrongPasswords
+	}
+	return 0
+}
+
+func (x *StatusReply) GetRefusedGuesses() uint64 {
+	if x != nil {
+		return x.RefusedGuesses
+	}
+	return 0
 }
 
 func (x *StatusReply) GetFiles() *FileStatus {
@@ -17318,7 +17366,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xd5\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xf4\x02\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -17327,7 +17375,9 @@ const file_parley_proto_rawDesc = "" +
 	"\adevices\x18\x05 \x01(\rR\adevices\x12\x16\n" +
 	"\x06online\x18\x06 \x01(\bR\x06online\x12\x16\n" +
 	"\x06queued\x18\a \x01(\x04R\x06queued\x12\x1c\n" +
-	"\trecreated\x18\b \x01(\x03R\trecreated\x12\x15\n" +
+	"\trecreated\x18\b \x01(\x03R\trecreated\x12\x1d\n" +
+	"\n" +
+	"file_bytes\x18n \x01(\x03R\tfileBytes\x12\x15\n" +
 	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x11\n" +
 	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
 	"\thas_token\x18\xa3\x02 \x01(\bR\bhasToken\x12\x1d\n" +
@@ -17695,7 +17745,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"3\n" +
 	"\vListMembers\x12$\n" +
-	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\x8d\x05\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\xa5\x05\n" +
 	"\aSummary\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -17713,7 +17763,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05topic\x18\f \x01(\tR\x05topic\x12\x18\n" +
 	"\amembers\x18\r \x01(\rR\amembers\x12\x18\n" +
 	"\aprivate\x18\x0e \x01(\bR\aprivate\x12\x1a\n" +
-	"\barchived\x18\x0f \x01(\bR\barchived\x12&\n" +
+	"\barchived\x18\x0f \x01(\bR\barchived\x12\x16\n" +
+	"\x06guests\x18n \x01(\rR\x06guests\x12&\n" +
 	"\x0eunread_replies\x18\xd2\x01 \x01(\x04R\runreadReplies\x12\x15\n" +
 	"\x05group\x18\xd3\x01 \x01(\bR\x05group\x12&\n" +
 	"\x0eshared_history\x18\xd4\x01 \x01(\bR\rsharedHistory\x12 \n" +
@@ -17723,13 +17774,15 @@ const file_parley_proto_rawDesc = "" +
 	"\freplies_only\x18\x8e\x01 \x01(\bR\vrepliesOnly\x12\x15\n" +
 	"\x05added\x18\x8f\x01 \x01(\bR\x05added\x12\x17\n" +
 	"\x06erased\x18\x8e\x02 \x01(\x04R\x06erased\x12$\n" +
-	"\rretention_sec\x18\x8f\x02 \x01(\x03R\fretentionSec\"f\n" +
+	"\rretention_sec\x18\x8f\x02 \x01(\x03R\fretentionSec\"\x99\x01\n" +
 	"\n" +
 	"RoomMember\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12\x1c\n" +
-	"\tsuspended\x18d \x01(\bR\tsuspended\"\xa6\x01\n" +
+	"\tsuspended\x18d \x01(\bR\tsuspended\x12\x14\n" +
+	"\x05guest\x18n \x01(\bR\x05guest\x12\x1b\n" +
+	"\town_guest\x18o \x01(\bR\bownGuest\"\xa6\x01\n" +
 	"\aListing\x128\n" +
 	"\rconversations\x18\x01 \x03(\v2\x12.parley.v1.SummaryR\rconversations\x12/\n" +
 	"\amembers\x18\x02 \x03(\v2\x15.parley.v1.RoomMemberR\amembers\x12\x12\n" +
@@ -18046,7 +18099,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x99\x0e\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xeb\x0e\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -18103,7 +18156,9 @@ const file_parley_proto_rawDesc = "" +
 	"\fcertificates\x18e \x03(\v2\x1c.parley.v1.CertificateStatusR\fcertificates\x12)\n" +
 	"\x10no_administrator\x18f \x01(\bR\x0fnoAdministrator\x12&\n" +
 	"\x0ewarning_topics\x18\xbe\x01 \x03(\tR\rwarningTopics\x12$\n" +
-	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\x12,\n" +
+	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\x12'\n" +
+	"\x0fwrong_passwords\x18n \x01(\x04R\x0ewrongPasswords\x12'\n" +
+	"\x0frefused_guesses\x18o \x01(\x04R\x0erefusedGuesses\x12,\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x123\n" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
