@@ -65,7 +65,7 @@ func TestVersionNamesTheRules(t *testing.T) {
 	for r := range rune(0x20000) {
 		fmt.Fprintln(sum, Terms("a"+string(r)+"b"))
 	}
-	if got, want := fmt.Sprintf("%s %.8x", Version, sum.Sum(nil)), "2/15.0.0/15.0.0 978b6b67a52bf56f"; got != want {
+	if got, want := fmt.Sprintf("%s %.8x", Version, sum.Sum(nil)), "3/15.0.0/15.0.0 978b6b67a52bf56f"; got != want {
 		t.Errorf("got %s, want %s: give other terms another Version", got, want)
 	}
 }

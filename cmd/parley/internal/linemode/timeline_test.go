@@ -134,7 +134,7 @@ func TestCompletions(t *testing.T) {
 // Each verb is taken as the help shows it, and the verbs of released versions stay.
 func TestHelpNamesAllCommands(t *testing.T) {
 	optional := regexp.MustCompile(` \[[^]]*]+`)
-	samples := strings.NewReplacer("#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell", "WHAT", "list", " N", " 1")
+	samples := strings.NewReplacer(" on|off", " on", "#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell", "WHAT", "list", " N", " 1")
 	for _, v := range AllVerbs {
 		d := atTerminal()
 		d.to = "#ops"
