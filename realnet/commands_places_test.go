@@ -46,7 +46,7 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe CreateBot SetBotToken`},
 		{ofClients, "cmd/parley cmd/internal/departure realnet/trust", "chat.%s{", `Void SetChoice AskPushKey Subscribe Unsubscribe`},
-		{ofClients, "realnet/web/page", "{ %s: ", `SetChoice`},
+		{ofClients, "realnet/web/page", "{ %s: ", ``},
 		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{", `SetPassword SetDomain BeginOrder UpdateOrder`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},

@@ -25,7 +25,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	ada.click("Close")
 
 	bob := open(t, link).signUp("bob")
-	bob.seesNo("#cluster")
+	bob.seesNo("#administration")
 	home := t.TempDir()
 	parley, file := program(t, "parley"), filepath.Join(home, "password")
 	check(t, os.WriteFile(file, []byte(password), 0o600))
@@ -41,7 +41,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 		ada.click(label)
 	}
 	bob.sees("#signin", "signed out")
-	ada.click("Cluster")
+	ada.clicks("Administration", "Cluster")
 	ada.sees(".health", "All is well")
 	ada.sees("td", "leader")
 	c.kill(3)

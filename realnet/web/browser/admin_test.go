@@ -292,7 +292,7 @@ func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	ada.shows("not read yet")
 	ada.until("all('textarea')[0].value === 'a draft'")
 
-	ada.click("Cluster")
+	ada.clicks("Administration", "Cluster")
 	ada.reloadAndWait()
 	ada.sees(".health", "All is well")
 	c.give(chat.SetRole{Name: "ada"})

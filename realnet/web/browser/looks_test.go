@@ -138,7 +138,7 @@ func TestLooks(t *testing.T) {
 	other.do(chromedp.Navigate("about:blank"))
 	ada.openConversation("#release")
 	c.kill(3)
-	ada.click("Cluster")
+	ada.clicks("Administration", "Cluster")
 	ada.sees(".health", "needs attention")
 	ada.look("cluster")
 	ada.click("Close")

@@ -252,7 +252,7 @@ func TestReadingAThreadStopsItsPush(t *testing.T) {
 	}
 	service.status.Store(http.StatusInternalServerError)
 	ada.until("(await (await import('/net/connection.js')).call({ tryNotify: {} })).code === 'E_PUSH_FAILED'")
-	ada.until("dispatchEvent(new Event('focus')), !document.getElementById('cluster').hidden && (location.hash = '#/admin/cluster')")
+	ada.until("dispatchEvent(new Event('focus')), !document.getElementById('administration').hidden && (location.hash = '#/admin/cluster')")
 	ada.sees(".entries li", "answered 500")
 	ada.until("all('.entries li').find((e) => e.textContent.includes('answered 500')).scrollIntoView(), true")
 	ada.lookIfAsked("cluster-push")

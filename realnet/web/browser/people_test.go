@@ -193,16 +193,16 @@ func TestGroupByKeyboard(t *testing.T) {
 	ada.until("texts('#people .name').join('|') === 'Bob Stone, Çy Young' && document.title.endsWith('Bob Stone, Çy Young · Parley')")
 	ada.click("Details")
 	ada.listsPeople("ada", "Bob Stone", "Çy Young")
-	ada.is("all('button').length === 4") // Close, and the three
+	ada.is("all('button').length === 5") // Close, Close conversation, and the three
 	ada.lookBehind("group", "3 members")
 
-	// Replies that only a thread shows are not in the count.
+	// A reply in a followed thread counts for a group.
 	const group = "(await import('/chat/conversations.js')).joined().find((c) => c.group)"
 	ada.until(group + ".read === 2")
 	ada.openConversation("#general")
 	bob.do(chat.Send{To: "ada,cy", Body: "in the thread", ReplyTo: 1, Placement: chat.InThread})
 	bob.say("ada,cy", "in the group")
-	ada.until(group + ".unread === 2 && texts('#people .badge').join() === '1'")
+	ada.until(group + ".unread === 2 && texts('#people .badge').join() === '2'")
 	ada.until("location.hash = '#/to/CY,bob'")
 	ada.shows("lunch?", "yes", "in the group")
 

@@ -189,7 +189,6 @@ func TestActivityLooks(t *testing.T) {
 		return value[bool](ada.tab, "texts('.typing').includes('Zoë Müller is typing…')")
 	})
 	ada.look("activity")
-	ada.lookBehind("threads", "2 replies", "Threads")
 	ada.lookBehind("mentions", "Release 2.4", "Mentions")
 	ada.lookBehind("pins", "Unpin", "Pinned messages")
 	ada.becomePhone()

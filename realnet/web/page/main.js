@@ -1,14 +1,14 @@
 // Starts the page, and keeps its banner, its account and its buttons up to date.
 
 import { layerOpened } from './lib/back.js';
-import { $, closeDialog, el, fill, isolated, showError } from './lib/dom.js';
+import { $, closeDialog, el, fill, isolated, removeAccountFromDocument, showError } from './lib/dom.js';
 import { emit, on, sleep, state, teamName } from './lib/state.js';
 import { call, check, connect, isSignedOut, request } from './net/connection.js';
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
 import { renewCookies } from './net/servers.js';
 import { allowSeveralDevices, showAccount } from './chat/account.js';
-import { loadConversations, renderList } from './chat/conversations.js';
+import { loadConversations } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
 import { listenForKeys } from './chat/keys.js';
 import { erasing, prefetch, showOnDemand, showSearch } from './chat/on_demand.js';
@@ -19,6 +19,7 @@ import { goTo } from './chat/places.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
 import { adminSection, closeAdministration, panes, route } from './chat/routes.js';
 import { signIn } from './chat/signin.js';
+import { recount } from './chat/waiting.js';
 
 let bannerTimer = 0;
 
@@ -62,7 +63,7 @@ function renderAccount() {
   fill($('cluster-name'), teamName());
   fill($('account'), avatarOf(state.me.name, true), el('span.name', nameOf(state.me.name)), el('small', 'Settings'));
   $('add-room').hidden = Boolean(state.me.guest);
-  $('invite').hidden = $('administration').hidden = $('cluster').hidden = !state.me.admin;
+  $('invite').hidden = $('administration').hidden = !state.me.admin;
 }
 
 // checkRole is for a role that was changed while the page was open. No event tells of that.
@@ -71,7 +72,7 @@ async function checkRole() {
   if (!identity || (identity.admin === state.me.admin && identity.guest === state.me.guest)) return;
   state.me = identity;
   renderAccount();
-  renderList();
+  recount();
   if (state.open) emit('changed', state.open); // its messages have other actions
   if (!$('admin').hidden) await route();
 }
@@ -86,7 +87,7 @@ function showMenu(open) {
 function listen() {
   const clicks = {
     search: showSearch, find: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
-    administration: () => goTo('#/admin/accounts'), cluster: () => goTo('#/admin/cluster'), 'close-admin': closeAdministration,
+    administration: () => goTo('#/admin/accounts'), 'close-admin': closeAdministration,
     directory: () => showFromDirectory('Directory', (loaded) => loaded.showDirectory()),
     invite: () => showOnDemand('Invite people', 'showInvite'), 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
   };
@@ -99,7 +100,6 @@ function listen() {
     if (link?.hash === location.hash) route();
   });
   addEventListener('hashchange', route);
-  addEventListener('storage', (event) => /\/(level|alerts|all) /.test(event.key ?? '') && renderList());
   for (const event of ['online', 'offline', 'pageshow']) addEventListener(event, check);
   for (const event of ['visibilitychange', 'resume']) document.addEventListener(event, check);
   document.addEventListener('visibilitychange', renewCookies);
@@ -136,7 +136,7 @@ on('offline', (why) => {
 
 on('ended', async (code, by) => {
   banner();
-  closeDialog();
+  removeAccountFromDocument();
   await signIn(whyEnded(code, by), await unsentTexts());
   location.reload();
 });

@@ -27,8 +27,8 @@ const listeners = [];
 /** onActivity adds a listener for messages of which activityOf may give something new. @param {typeof listeners[0]} listener */
 export const onActivity = (listener) => listeners.push(listener);
 
-/** @param {Subject} m */
-const tell = ({ conversation, seq }) => listeners.forEach((listener) => listener(conversation, seq));
+/** tell calls the listeners of onActivity. @param {Subject} m */
+export const tell = ({ conversation, seq }) => listeners.forEach((listener) => listener(conversation, seq));
 
 /** @param {Subject} a @param {Subject} b */
 const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;

@@ -63,7 +63,7 @@ export class Composer {
   /** @type {import('../parts/find/find.js').Suggestions | null} */
   #suggestions = null;
 
-  /** @param {Timeline} timeline whose messages it replies to and edits */
+  /** @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'showLatest'>} timeline whose messages it replies to and edits */
   constructor(timeline) {
     if (++composers === 1) [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
     this.#timeline = timeline;
@@ -188,7 +188,7 @@ export class Composer {
     const c = this.#conversation;
     const lines = c.repliesOnly && isWritable(c) && !this.#root && !this.#draft.edit ? ['Only owners begin messages here. You can reply in threads.'] : whyReadOnly(c, this.#root);
     this.#form.hidden = lines.length > 0;
-    this.#input.placeholder = this.#root ? 'Reply…' : `Message ${titleOf(c)}`;
+    this.#input.placeholder = this.#root ? 'Reply…' : `Message ${c.group ? 'the group: ' : ''}${titleOf(c)}`;
     this.#input.ariaLabel = this.#root ? 'Reply in the thread' : 'Message';
     this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit || c.repliesOnly);
     if (this.#root) fill(this.#alsoLabel, isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group' : 'as a direct message'}`);

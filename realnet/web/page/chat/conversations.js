@@ -1,17 +1,17 @@
-// The list of conversations, and the counts in it and in the title. Servers do the counting.
+// The summaries of conversations, as servers give them, and finding a conversation by its id or name.
 
-import { $, button, el, reconcile, toast } from '../lib/dom.js';
+import { toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { emit, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
+import { emit, hasLevel8, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
 import { ask, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { erasing } from './on_demand.js';
-import { askAbout, avatarOf, hasAccount, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
+import { askAbout, hasAccount, labelOf, personOf } from './people.js';
 import { day } from './text.js';
+import { markOf } from './unread.js';
 
 /** @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation index: when the summary was true; gone: the account may not see it; deleted: nobody can */
 /** @typedef {Received.Message & {name: string, day: string}} Message */
-/** @typedef {ReturnType<typeof counted>} Item */
 /** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
 
 /** @type {Map<number, Conversation>} by id */
@@ -40,8 +40,8 @@ export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived
 /** @param {number} id @param {number} [seq] */
 export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
-/** unreadIn leaves out the replies that only threads show. A server of version 0.2 knows of none. @param {Received.Summary} c */
-export const unreadIn = (c) => c.unread - (c.unreadReplies || 0);
+/** unreadIn is the servers' count for the conversation itself. What the user is shown is in waiting.js. @param {Received.Summary} c */
+export const unreadIn = (c) => markOf(c).unread;
 
 /** keptFor is "90 days". Only programs set parts of a day. @param {number} seconds */
 export const keptFor = (seconds) => (seconds % 86400 ? count(seconds, 'second') : count(seconds / 86400, 'day'));
@@ -63,12 +63,15 @@ export const pushedMessage = (push) => push.message && messageOf(push.message, p
 /** @param {Received.Thread} thread */
 export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
-/** The summary of a conversation that is gone has only the id. @param {Received.Summary} summary @param {number} index */
+/**
+ * The summary of a conversation that is gone has only the id. Below feature level 8, the sign for added could not be ended.
+ * @param {Received.Summary} summary @param {number} index
+ */
 function take(summary, index) {
   const known = summaries.get(summary.id);
   if (known && known.index > index) return;
   const name = summary.name || known?.name || '#';
-  const c = { ...summary, index, name, group: isGroup({ name }), gone: !summary.name };
+  const c = { ...summary, added: summary.added && hasLevel8(), index, name, group: isGroup({ name }), gone: !summary.name };
   summaries.set(c.id, c);
   if (state.open && isNewsOf(c, state.open)) state.open = c;
   emit('changed', c);
@@ -89,7 +92,6 @@ export async function loadConversations() {
     const c = summaries.get(id);
     take(c && !c.private ? { ...c, member: false } : { ...NO_CONVERSATION, id }, reply.index);
   }
-  renderList();
 }
 
 /**
@@ -147,63 +149,7 @@ export const alertsOf = (id) => /** @type {Alerts} */ (stored(`level ${id}`) || 
 /** levelOf says what notifies. Without a choice, a room notifies of mentions, but counts all messages. @param {{id: number, name: string}} c */
 export const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');
 
-// badgeCount is the number on the icon, as State.Badge in core/chat has it.
-export const badgeCount = () => joined().reduce((sum, c) => sum + { all: Math.max(unreadIn(c), c.mentions), mentions: c.mentions, mute: 0 }[levelOf(c)], 0);
-
-/** @param {Conversation} c */
-function counted(c) {
-  const alerts = alertsOf(c.id);
-  return {
-    ...c, alerts, unread: alerts && alerts !== 'all' ? 0 : unreadIn(c), mentions: alerts === 'mute' ? 0 : c.mentions, open: c.id === state.open?.id,
-    title: titleOf(c), online: isOnline(c.name), guest: personOf(c.name)?.guest,
-  };
-}
-
-export function renderList() {
-  const all = joined().map(counted);
-  const rooms = all.filter(isRoom).sort((a, b) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name));
-  const people = all.filter((c) => !isRoom(c)).sort((a, b) => b.lastIndex - a.lastIndex);
-  renderSection('rooms', rooms, state.me.guest ? '' : 'Find a room', 'add-room');
-  renderSection('people', people, 'Write to somebody', 'add-person');
-
-  const unread = all.reduce((sum, c) => sum + Math.max(c.unread, c.mentions), 0);
-  const mentioned = all.reduce((sum, c) => sum + c.mentions, 0);
-  const counts = unread ? `(${unread}${mentioned ? `, @${mentioned}` : ''}) ` : '';
-  document.title = `${counts}${state.open ? `${titleOf(state.open)} · ` : ''}Parley`;
-  $('open-menu').classList.toggle('dot', all.some((c) => !c.open && c.unread + c.mentions > 0));
-  emit('counted');
-}
-
-/** @param {string} id @param {Item[]} list @param {string} hint @param {string} adder */
-function renderSection(id, list, hint, adder) {
-  if (list.length > 0) reconcile($(id), list, (c) => [c.id, c.title, c.online, c.guest, c.unread, c.mentions, c.alerts, c.open, c.archived].join(), renderItem);
-  else reconcile($(id), [hint], String, () => (hint ? el('li', button(hint, () => $(adder).click(), '.quiet')) : el('li.hint', 'A member can add you to rooms.')));
-}
-
-/** @param {Item} c */
-function renderItem(c) {
-  const note = (c.archived && 'archived') || (c.alerts === 'mute' && 'muted') || (c.private && !c.group && 'private') || (c.guest && 'guest');
-  const spoken = [c.title, note, c.online && 'online', c.unread && `${c.unread} unread`, c.mentions && count(c.mentions, 'mention')].filter(Boolean).join(', ');
-  return el('li', el(c.unread + c.mentions > 0 ? 'a.unread' : 'a',
-    { id: `c${c.id}`, href: linkTo(c.id), title: c.title, ariaCurrent: c.open ? 'page' : null }, el('span.unseen', spoken), el('span.seen', { ariaHidden: 'true' },
-    isRoom(c) ? el('span.hash', '#') : c.group ? el('span.avatar.several', `${othersIn(c).length}`) : avatarOf(c.name, true),
-    isRoom(c) ? el('bdi.name', c.name.slice(1)) : el('span.name', headingOf(c)),
-    note && el('small', note),
-    c.mentions && el('span.badge.mention', `@${c.mentions}`),
-    c.unread && el('span.badge', c.unread > 999 ? '999+' : `${c.unread}`))));
-}
-
-let rendering = 0;
-
-on('summary', (summary, index) => {
-  take(summary, index);
-  rendering ||= setTimeout(() => {
-    rendering = 0;
-    renderList();
-  });
-});
-
-onPeople(renderList);
+on('summary', take);
 
 on('push', (push) => {
   const { kind } = push.event;

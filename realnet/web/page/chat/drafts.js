@@ -2,7 +2,7 @@
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { toast } from '../lib/dom.js';
-import { position, store, stored } from '../lib/state.js';
+import { accountKey, emit, position, store, stored } from '../lib/state.js';
 import { ask, askNow, hasSurvived } from '../net/connection.js';
 import { textOf } from './attachments.js';
 import { NO_CONVERSATION, joined, threadMessages } from './conversations.js';
@@ -84,12 +84,21 @@ export function loadDraft(c, root) {
 export function saveDraft(c, root, { text, ...targets }) {
   const name = nameOf(c, root);
   const hasTarget = Boolean(targets.replyTo ?? targets.edit ?? targets.files);
+  if (Boolean(text || hasTarget) !== Boolean(stored(`draft ${name}`) || stored(`target ${name}`))) queueMicrotask(() => emit('drafted'));
   store(`draft ${name}`, text);
   store(`target ${name}`, hasTarget ? JSON.stringify(targets) : '');
   if (!c.id) return;
   const key = keyOf(c.id, root);
   const rootIdentity = roots.get(key) ?? origins()[key]?.rootIdentity;
   setOrigin(key, text || hasTarget ? { name, conversation: c.id, to: c.name, root, rootIdentity, at: position() } : undefined);
+}
+
+// draftPlaces lists where drafts wait. A conversation in which nothing was said yet has only a name.
+export function draftPlaces() {
+  const all = Object.values(origins());
+  const names = Object.keys(localStorage).filter((key) => key.startsWith(`${accountKey()}/`) && isDraftKey(key) && !key.endsWith(ORIGINS)).map((key) => key.slice(key.indexOf(' ') + 1));
+  return [...new Set(names)].flatMap((name) => all.find((o) => o?.name === name)
+    ?? (name.includes('/') ? [] : { name, conversation: joined().find((c) => c.name === name)?.id ?? 0, root: 0 }));
 }
 
 /** isIntact says whether a draft's id and number still mean what they did. @param {Origin} origin */

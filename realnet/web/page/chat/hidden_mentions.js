@@ -15,7 +15,7 @@ const COUNTED = 32; // a summary counts no more mentions
 const MAX_PAGES = 10;
 
 /** @type {Set<number>} the positions of the replies that this tab has shown, or that the user has dismissed */
-const seen = new Set();
+export const seen = new Set();
 /** @type {{key: string, unread: Promise<Mention[]>} | null} the last answer, and what it depends on */
 let asked = null;
 
@@ -27,7 +27,7 @@ export function markSeen(replies) {
 }
 
 /** isHidden says whether only the line leads to a mention behind the conversation's mark. @param {Received.Message} m */
-export const isHidden = (m) => m.placement === 'PLACEMENT_THREAD' && !seen.has(m.index) && !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
+const isHidden = (m) => m.placement === 'PLACEMENT_THREAD' && !seen.has(m.index) && !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
 
 /** fetchUnread gives the oldest first. The list also has the mentions in other conversations. @param {Conversation} c */
 async function fetchUnread(c) {

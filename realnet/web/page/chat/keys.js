@@ -2,12 +2,14 @@
 
 /** @import { Composer } from './composer.js' */
 /** @import { ThreadPane } from '../parts/thread/thread.js' */
+/** @import { ThreadsView } from '../parts/lists/lists.js' */
 /** @import { Timeline } from './timeline.js' */
 import { $, speak, theDialog } from '../lib/dom.js';
 import { state } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { showSearch } from './on_demand.js';
 import { titleOf } from './people.js';
+import { goToUnread } from './sidebar.js';
 
 const isApple = /Mac|iP/.test(navigator.platform); // there Ctrl+K deletes the rest of a line
 
@@ -34,10 +36,11 @@ function markRead(timeline) {
   run({ markRead: { in: { id: c.id }, seq: c.last } }, null, aboutMessage({ index: c.lastIndex })).then(() => speak(`${titleOf(c)} is marked as read.`));
 }
 
-/** @typedef {{composer: Composer, timeline: Timeline, thread: ThreadPane | null}} Panes thread is null until one is opened */
+/** @typedef {{composer: Composer, timeline: Timeline, thread: ThreadPane | null, threads: ThreadsView | null}} Panes the last two are null until they are opened */
 
 /** composerAt is the one that a key is meant for. @param {EventTarget | null} target @param {Panes} panes */
-function composerAt(target, { composer, timeline, thread }) {
+function composerAt(target, { composer, timeline, thread, threads }) {
+  if (threads?.isShown()) return threads.composer;
   const isInRoom = timeline.isInSight() && $('talk').contains(/** @type {Node} */ (target));
   return thread && state.thread && !isInRoom ? thread.composer : composer;
 }
@@ -70,10 +73,15 @@ export function listenForKeys(panes) {
     }
     if (theDialog().open) return;
     if (event.key === 'Escape') escape(event, panes);
-    const step = event.altKey && !event.shiftKey && { ArrowUp: -1, ArrowDown: 1 }[event.key];
-    if (step) {
+    if (event.key === 'Escape' && event.shiftKey) {
       event.preventDefault();
-      changeConversation(step);
+      $('read-all').click();
+    }
+    const step = event.altKey && { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    const selectsText = isApple && event.shiftKey && event.target instanceof HTMLTextAreaElement && event.target.value;
+    if (step && !selectsText) {
+      event.preventDefault();
+      (event.shiftKey ? goToUnread : changeConversation)(step);
     }
     const isLetter = /^\S$/u.test(event.key) && !event.ctrlKey && !event.metaKey;
     if (isLetter && !(/** @type {Element} */ (event.target).closest('input, textarea'))) composerAt(event.target, panes).focus();

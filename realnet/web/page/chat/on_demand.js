@@ -43,6 +43,7 @@ export function loader(part, start) {
 export const administration = loader('admin', () => import('../parts/admin/admin.js'));
 export const erasing = loader('erasure', () => import('../parts/erasure/erasure.js'));
 export const finding = loader('find', () => import('../parts/find/find.js'));
+export const listing = loader('lists', () => import('../parts/lists/lists.js'));
 export const notifying = loader('notifications', () => import('../parts/notifications/notifications.js'));
 export const picking = loader('picker', () => import('../parts/picker/picker.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));

@@ -135,6 +135,12 @@ export const othersIn = ({ name }) => name.replace(/:\d+$/, '').split(',').filte
 /** titleOf is "#ops", "Zoë Müller" or "Ada, Bob". @param {{name: string}} c */
 export const titleOf = (c) => (isGroup(c) ? othersIn(c).map(labelOf).join(', ') : RIGHT_TO_LEFT.test(c.name) ? `#${isolated(c.name.slice(1))}` : labelOf(c.name));
 
+/** groupOf is "Group of 3". @param {{name: string}} group */
+export const groupOf = (group) => `Group of ${othersIn(group).length + 1}`;
+
+/** audienceOf is titleOf for a line whose end may be cut off. A group must not look like its first member there. @param {{name: string}} c */
+export const audienceOf = (c) => (isGroup(c) ? `${groupOf(c)}: ${titleOf(c)}` : titleOf(c));
+
 /** headingOf is titleOf as elements. @param {{name: string}} c @returns {import('../lib/dom.js').Child} */
 export function headingOf(c) {
   if (isRoom(c)) return el('span.room', '#', el('bdi', c.name.slice(1)));

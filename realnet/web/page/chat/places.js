@@ -6,6 +6,7 @@ import { linkTo } from './conversations.js';
 
 /** @typedef {{seq: number, time: number, bottomPx: number}} Place a message, and how far its lower edge is from the top of the list */
 
+export const THREADS = '#/threads';
 const MAX_PLACES = 200;
 
 /** @returns {Map<string, Place | null>} the oldest first; null is the end of the conversation */

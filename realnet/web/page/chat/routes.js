@@ -3,27 +3,29 @@
 //   #/c/ID[/NUMBER]          a conversation, at a message. The number of a reply leads into its thread
 //   #/c/ID/t/ROOT[/NUMBER]   the thread of the message ROOT beside its conversation, at a reply
 //   #/to/NAME                a person, several with commas between them, or #room
+//   #/threads                the followed threads
 //   #/admin/SECTION
 
 /** @import { Conversation } from './conversations.js' */
 import { $, fill, showError } from '../lib/dom.js';
-import { emit, on, state, store, stored } from '../lib/state.js';
+import { emit, knowsLevel7, on, state, store, stored } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
 import { Composer } from './composer.js';
-import { findConversation, findPerson, joined, linkTo, renderList } from './conversations.js';
+import { findConversation, findPerson, joined, linkTo } from './conversations.js';
 import { noteRoot } from './drafts.js';
-import { hideAdministration, showAdministration, threading } from './on_demand.js';
-import { headingOf, onPeople, personOf } from './people.js';
-import { address, beginVisit, goTo } from './places.js';
+import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
+import { groupOf, headingOf, onPeople, personOf } from './people.js';
+import { THREADS, address, beginVisit, goTo } from './places.js';
 import { renderLine } from './text.js';
 import { Timeline } from './timeline.js';
+import { recount } from './waiting.js';
 
 const CONVERSATION = /^#\/(?:c\/(\d{1,15})(?:\/t\/(\d{1,15}))?(?:\/(\d{1,15}))?|to\/(.{1,1024}))$/;
 
 const timeline = new Timeline();
 const composer = new Composer(timeline);
 /** @type {import('./keys.js').Panes} */
-export const panes = { timeline, composer, thread: null };
+export const panes = { timeline, composer, thread: null, threads: null };
 
 // shown is what the last address has opened. visit is the one in which the conversation was opened, which a thread does not change.
 let shown = { address: '', id: 0, root: 0, visit: '' };
@@ -35,14 +37,29 @@ export const closeAdministration = () => goTo(shown.address || '#/');
 
 export async function route() {
   const section = adminSection();
-  if (!section) return openConversation();
+  const lists = address() === THREADS && knowsLevel7() && await listing().catch(showError);
+  if (lists && address() !== THREADS) return; // the user has gone on
+  if (lists) panes.threads ??= new lists.ThreadsView();
+  else if (!section) return openConversation();
   state.open = null;
   shown.id = 0;
   hideThread();
   emit('opened');
   $('app').classList.remove('menu');
-  renderList();
+  recount();
+  if (!section) return showThreads();
+  panes.threads?.hide();
   return showAdministration(section);
+}
+
+function showThreads() {
+  hideAdministration();
+  shown.address = THREADS;
+  $('talk').classList.add('threads');
+  fill($('title'), 'Threads');
+  fill($('topic'));
+  $('details').hidden = true;
+  return panes.threads?.show();
 }
 
 /** @param {string} name */
@@ -82,6 +99,8 @@ async function openConversation() {
   if (found instanceof Error) showError(found);
   if (location.hash !== hash) return;
   hideAdministration();
+  panes.threads?.hide();
+  $('talk').classList.remove('threads');
   const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0, seq } = found instanceof Error ? {} : found;
   hasNothing = !c;
   if (c) return show(c, root, seq);
@@ -106,7 +125,7 @@ async function show(c, root, seq) {
   if (!root) hideThread();
   renderTitle(c);
   if (!stays) composer.show(c);
-  renderList();
+  recount();
   state.thread = root;
   if (root) noteRoot(timeline.held(root)); // without a connection, the thread's own timeline may not get it
   const opening = [!stays && timeline.show(c, { seq: root ? undefined : seq, visit }), root && panes.thread?.show(c, root, seq, visit)];
@@ -136,7 +155,7 @@ function leaveThread() {
 function renderTitle(c) {
   fill($('title'), headingOf(c));
   const partner = c.partner ? personOf(c.name) : undefined;
-  fill($('topic'), renderLine(c.topic || partner?.status || partner?.title));
+  fill($('topic'), c.group ? groupOf(c) : renderLine(c.topic || partner?.status || partner?.title));
   $('details').hidden = c.gone;
 }
 

@@ -9,6 +9,7 @@ import { hasBroadcasts, hasErasure, isRoom, knowsLevel7, state } from '../lib/st
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
+import { hasChoices, isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
 import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
@@ -16,6 +17,7 @@ import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
 import { broadcastIn, clock, dateAndTime, day, listed, mentions, renderLine, renderText, when } from './text.js';
 import './typing.js';
+import { newReplies } from './waiting.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
@@ -67,7 +69,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     linked: linked.map((other) => describeQuote(other, linkToMessage(other))),
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
     reactions: body ? activity.reactions.map(describeReaction) : [],
-    replies: !inThread && activity.replies > 0 && describeReplies(activity),
+    replies: !inThread && activity.replies > 0 && describeReplies({ ...activity, unread: activity.unread && newReplies(conversation, seq) }),
     actions: actionsFor(c, m, inThread, pinnedBy !== ''),
   };
 }
@@ -94,8 +96,9 @@ function actionsFor(c, m, inThread, isPinned) {
   if (attaches && !inThread && (rootOf(m) || m.seq) >= c.first) actions.push('thread');
   if (isWritable(c) && m.body && !inThread && !c.repliesOnly) actions.push('reply');
   if (attaches) actions.push(isPinned ? 'unpin' : 'pin');
-  if (c.member && !isMine(m) && !inThread) actions.push('markUnread');
+  if (c.member && m.body && !isMine(m) && !inThread) actions.push('markUnread');
   if (m.body) actions.push('copyLink');
+  if (m.body && hasChoices()) actions.push(isSaved(m) ? 'unsave' : 'save');
   if (isWritable(c) && isEditable(m)) actions.push('edit');
   const isOwn = isMine(m) && m.body && !m.notice;
   if (c.member && isOwn && (isRecent(m) || state.takesBackAlways)) actions.push('unsend');
@@ -134,6 +137,7 @@ export function renderRow(row, id, act) {
       row.files.length && renderFiles(row, id),
       isWarning && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
       body && (row.edited || row.alsoIn) && el('small', row.edited && 'edited', row.edited && row.alsoIn && ' · ', row.alsoIn && ['Also sent to ', el('bdi', row.alsoIn)]),
+      row.actions.includes('unsave') && el('small.saved', icon(ACTIONS.save.lines), 'Saved'),
       attached);
     offerActions(message, row, act);
   }

@@ -8,6 +8,7 @@ import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, runNow } from '../net/sender.js';
 import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
 import { renderBrief } from './attachments.js';
+import { setSaved } from './choices.js';
 import { erasing, picking } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';
@@ -23,6 +24,8 @@ export const ACTIONS = {
   unpin: { label: 'Unpin', lines: `${PIN}M3 3l14 14` },
   markUnread: { label: 'Mark unread', lines: 'M3 5h14v10H3zM3 6l7 5 7-5' },
   copyLink: { label: 'Copy link', lines: 'M8 12l4-4M9 6l2-2a3.5 3.5 0 0 1 5 5l-2 2M11 14l-2 2a3.5 3.5 0 0 1-5-5l2-2' },
+  save: { label: 'Save for later', lines: 'M5 3h10v14l-5-4-5 4z' },
+  unsave: { label: 'Remove from Saved', lines: 'M5 3h10v14l-5-4-5 4zM8 8h4' },
   edit: { label: 'Edit', lines: 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3' },
   unsend: { label: 'Take back', lines: BIN },
   report: { label: 'Report', lines: 'M5 17V3h10l-2 4 2 4H5' },
@@ -45,6 +48,7 @@ function perform(row, action, act) {
   if (action === 'more') return showSheet(row, act);
   if (action === 'unsend') return takeBack(row);
   if (action === 'thread') return goTo(row.thread);
+  if (action === 'save' || action === 'unsave') return void setSaved(row, action === 'save').catch(showError);
   if (action === 'report' || action === 'remove') return erasing().then((loaded) => loaded[action](row));
   return action === 'pin' || action === 'unpin' ? void pin(row, action === 'unpin').catch(showError) : act(action);
 }

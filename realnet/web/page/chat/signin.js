@@ -49,6 +49,13 @@ export function showCard(title, text, ...content) {
   (textFields($('signin')).find((input) => !input.value) ?? $('signin').querySelector('button'))?.focus();
 }
 
+/** renderUnsent shows the texts only on request, as somebody else may be at the screen by now. An account that has ended cannot come back for them. @param {Line[]} unsent */
+function renderUnsent(unsent) {
+  const texts = el('div', { role: 'status' });
+  return [el('p.hint', 'Not all of your messages were sent. When you are back, you can send them again or discard them. ',
+    button('Show them', () => fill(texts, unsent.map((line) => el('blockquote', line.text))), '.link')), texts];
+}
+
 /**
  * signIn returns when the browser has a device. why and unsent are for a page that was signed out.
  * @param {Line[]} unsent
@@ -102,7 +109,7 @@ export function signIn(why = '', unsent = []) {
     const fields = [field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }), passwordField(false)];
     showCard('Sign in', why || `Welcome back to ${teamName()}.`, form(fields, 'Sign in', logIn),
       !policy.openAuth && el('p.hint', button('Forgot your password?', async () => (await directory()).showForgotten(showLogin), '.link')),
-      unsent.length > 0 && [el('p.hint', 'When you are back, you can send these again or discard them:'), unsent.map((line) => el('blockquote', line.text))],
+      unsent.length > 0 && renderUnsent(unsent),
       !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));
   }
 

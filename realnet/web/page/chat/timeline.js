@@ -27,6 +27,7 @@ import { View } from './view.js';
 const PAGE = 50;
 const BEFORE = 15; // of a page, so many messages stand before the one at which it opens
 const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
+const LEGIBLE_PX = 70; // a name and two lines
 const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
 
 let timelines = 0;
@@ -68,6 +69,7 @@ export class Timeline {
     onActivity((id, seq) => id === this.#conversation.id && this.#activityChanged(seq));
     onPeople(() => this.#renderSoon());
     on('upgraded', () => this.#renderSoon());
+    on('chosen', () => this.#renderSoon());
     this.#list.onfullscreenchange = () => this.#renderSoon();
     on('seen', () => this.#root || this.#markRead());
     this.#scroller.onscroll = () => this.#scrolled();
@@ -333,7 +335,7 @@ export class Timeline {
   #describeRows() {
     const { readUpTo, span: { messages, from } } = this.#view;
     const root = this.#root;
-    const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && !isMine(m));
+    const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));
     return messages.flatMap((m, i) => {
       const row = describeRow(this.#conversation, m, { previous: messages[i - 1], quoted: this.#quotedBy(m), isNew: m === firstNew, inThread: root,
         linked: this.#linked.of(m.body), several: this.#view.runs.has(m.seq) });
@@ -391,6 +393,14 @@ export class Timeline {
     return this.#view.span.messages.findLast((m) => (this.#nodeOf(m.seq)?.getBoundingClientRect().top ?? bottom) < bottom);
   }
 
+  // lastLegible leaves out a message of which only the upper edge is on the screen.
+  #lastLegible() {
+    const m = this.#lastVisible();
+    const box = this.#nodeOf(m?.seq)?.getBoundingClientRect();
+    if (!m || !box || this.#view.atEnd || Math.min(box.bottom, box.top + LEGIBLE_PX) <= this.#scroller.getBoundingClientRect().bottom) return m;
+    return this.#view.span.messages.findLast(({ seq }) => seq < m.seq);
+  }
+
   /** @returns {Place | null} the first message that is on the screen */
   #currentPlace() {
     const { messages } = this.#view.span;
@@ -422,7 +432,7 @@ export class Timeline {
   }
 
   #readThread() {
-    const [first, last] = [this.#currentPlace(), this.#lastVisible()];
+    const [first, last] = [this.#currentPlace(), this.#lastLegible()];
     if (!first || !last) return undefined;
     markSeen(this.#view.span.messages.filter((m) => m.seq >= first.seq && m.seq <= last.seq));
     const { read, unread } = this.#currentMark();
@@ -436,7 +446,7 @@ export class Timeline {
    */
   #readConversation(limit) {
     const { messages, to } = this.#view.span;
-    const m = this.#lastVisible();
+    const m = this.#lastLegible();
     const next = messages.find((other) => other.seq > (m?.seq ?? 0));
     const seq = Math.min(next ? next.seq - 1 : to, limit);
     if (seq <= this.#conversation.read) return undefined;

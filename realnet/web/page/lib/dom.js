@@ -9,8 +9,17 @@ import './slips.js';
 /** @template K @typedef {HTMLElementTagNameMap[(K extends `${infer T}.${string}` ? T : K) & Tag]} ElementOf */
 /** @typedef {Record<string, string>} Values the fields of a form, by name */
 
+const removed = new DocumentFragment();
+
 /** $ is an element of index.html. @param {string} id */
-export const $ = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+export const $ = (id) => /** @type {HTMLElement} */ (document.getElementById(id) ?? removed.getElementById(id));
+
+// removeAccountFromDocument is for a page that was signed out. Timers and late answers still find their elements, but outside the document.
+export function removeAccountFromDocument() {
+  for (const open of document.querySelectorAll('dialog')) open.close();
+  fill($('dialog'));
+  removed.append($('app'), $('toast'), $('spoken'));
+}
 
 export const theDialog = () => /** @type {HTMLDialogElement} */ ($('dialog'));
 

@@ -39,7 +39,9 @@ export const state = {
  * @property {[line: HTMLElement, c: Conversation, root: number]} composing the composer above line now writes to c, or to its thread root
  * @property {[c: Conversation, root: number]} typed the user has changed the text of a new message
  * @property {[replies: Received.Message[]]} seen the user has seen these replies in threads for the first time
- * @property {[]} counted the list of conversations was drawn anew
+ * @property {[]} counted the signs of what waits were decided anew
+ * @property {[]} chosen a choice of chat/choices.js may have changed
+ * @property {[]} drafted a draft was begun, or has ended
  * @property {[]} notifyChanged the settings for notifications, the device's subscription or the account's choices are others now
  * @property {[]} upgraded another feature level is in force
  * @property {[]} renamed the team has another name
@@ -52,6 +54,7 @@ export const state = {
 const listeners = {
   online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [], renamed: [],
   activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
+  chosen: [], drafted: [],
 };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */

@@ -5,7 +5,7 @@ import { count } from '../../lib/numbers.js';
 import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
-import { notifying, showOnDemand } from '../../chat/on_demand.js';
+import { notifying, showHelp, showOnDemand } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { renderConsequences, tryBelongings } from './belongings.js';
@@ -20,13 +20,20 @@ export function showAccount() {
   const { openAuth, multiLogin } = state.hello.policy;
   const { name, admin, guest, bot } = state.me;
   dialog(labelOf(name),
-    el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `, el('bdi', state.me.label),
-      '. Signing out deletes your drafts in this browser.'),
-    el('div.buttons', knowsLevel7() && button('Edit profile', editProfile), button('Notifications', showNotifications),
-      button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && !bot && button('Change password', changePassword), button('Blocked people', showBlocked),
-      !multiLogin && !guest && button('Several devices', offerSeveralDevices)),
-    el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));
+    el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `, el('bdi', state.me.label)),
+    el('ul.rows.menu-rows',
+      knowsLevel7() && entry('Edit profile', 'Your name, photo and status', editProfile),
+      entry('Notifications', 'This device, pauses and quiet hours', showNotifications),
+      entry('Devices', 'Where you are signed in', () => showOnDemand('Your devices', 'showDevices')),
+      !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
+      !openAuth && !bot && entry('Change password', '', changePassword),
+      entry('Blocked people', '', showBlocked),
+      entry('Help', 'Keys and formatting', showHelp)),
+    el('div.buttons.leaving', button('Sign out', signOut, '.quiet'), button('Delete account', deleteAccount, '.quiet'), el('small.meaning', 'Signing out deletes your drafts in this browser.')));
 }
+
+/** @param {string} label @param {string} hint @param {() => unknown} action */
+const entry = (label, hint, action) => el('li', button(label, action, '.quiet'), hint && el('small', hint));
 
 function offerSeveralDevices() {
   formDialog('One device at a time', el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),

@@ -19,6 +19,7 @@ import { showCard } from './card.js';
 import { chooseOne } from './choosing.js';
 import { cleanRooms, leaveRooms } from './cleanup.js';
 import { afterLeaving, hiddenHistory, stoppedHooks } from './consequences.js';
+import { listChoice } from './listing.js';
 import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './room_settings.js';
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
@@ -65,8 +66,8 @@ export function browseRooms() {
       list.querySelector('a')?.click();
     },
   });
-  dialog('Rooms', el('div.buttons', !state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms),
-    state.me.admin && button('Clean up', cleanRooms)), filter, found, list, more, asking);
+  dialog('Rooms', el('div.buttons', !state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms, '.quiet'),
+    state.me.admin && button('Clean up', cleanRooms, '.quiet')), filter, found, list, more, asking);
   const isShown = thisDialog();
   return load(asking, async () => {
     for (let goesOn = true; goesOn && isShown();) {
@@ -96,7 +97,7 @@ const ALERTS = {
   '': ['Default', 'Mentions and followed threads notify you. All messages count as unread.'],
   all: ['All messages', 'All messages notify you. Replies in a thread do if you follow it, or are mentioned.'],
   mentions: ['Mentions only', 'Mentions and followed threads notify you. Only mentions count as unread.'],
-  mute: ['Mute', 'Nothing notifies you, and nothing counts as unread.'],
+  mute: ['Mute', 'Nothing notifies you. Mentions leave a silent mark in your list.'],
 };
 
 let showAlerts = () => {}; // in the last dialog that has the choice
@@ -116,7 +117,7 @@ function alertChoice(c) {
     fill(meaning, ALERTS[chosen()][1]);
   };
   showAlerts();
-  return node;
+  return [node, listChoice(c)];
 }
 
 /** @param {Received.Summary} room as the page knows it, which is shown until a server answers @returns {Promise<void>} */

@@ -5,9 +5,10 @@
 import { el } from '../../lib/dom.js';
 import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
-import { isWritable, joined, linkTo, unreadIn } from '../../chat/conversations.js';
+import { isWritable, joined, linkTo } from '../../chat/conversations.js';
 import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { fold } from '../../chat/text.js';
+import { countOf } from '../../chat/waiting.js';
 
 /** @typedef {Option & {href: string, fit: number, near: boolean, lastIndex: number}} Name near: a member, or a conversation of the user's */
 /** @template T @typedef {{items: T[], more: boolean}} Page */
@@ -49,7 +50,7 @@ const best = (names) => names.filter((n) => n.fit < NONE).map((n) => ({ ...n, we
 /** @param {Received.Summary} c @param {number} fit @returns {Name} */
 const roomOption = (c, fit) => ({
   text: c.name, label: c.name.slice(1), icon: () => el('span.hash', '#'), note: c.member ? (c.private ? 'private' : '') : 'not joined',
-  href: linkTo(c.id), unread: c.member ? unreadIn(c) : 0, fit, near: c.member, lastIndex: c.lastIndex,
+  href: linkTo(c.id), unread: countOf(c), fit, near: c.member, lastIndex: c.lastIndex,
 });
 
 /** broadcasts stand behind the members whose names fit as well. @param {string} typed @param {Conversation} c */
@@ -101,7 +102,7 @@ export class Directory {
       return {
         text: `@${name}`, label, icon: () => avatarOf(name, true),
         note: [label !== name && `@${name}`, isMe ? 'you' : isAbsent && 'not in this conversation'].filter(Boolean).join(' · '),
-        href: partner ? linkTo(partner.id) : `#/to/${name}`, unread: c ? 0 : partner && unreadIn(partner),
+        href: partner ? linkTo(partner.id) : `#/to/${name}`, unread: c ? 0 : partner && countOf(partner),
         fit, near: members ? !isAbsent : Boolean(partner), lastIndex: isMe ? -1 : partner?.lastIndex ?? 0,
       };
     }), ...c ? broadcasts(typed, c) : []]);
@@ -112,7 +113,7 @@ export class Directory {
     return best(joined().filter((c) => c.group && !c.archived).map((c) => {
       const names = othersIn(c).flatMap((name) => [name, calledOf(name)]);
       return {
-        text: c.name, label: titleOf(c), icon: () => el('span.avatar.several', `${othersIn(c).length}`), href: linkTo(c.id), unread: unreadIn(c),
+        text: c.name, label: titleOf(c), icon: () => el('span.avatar.several', `${othersIn(c).length + 1}`), href: linkTo(c.id), unread: countOf(c),
         fit: Math.max(typed ? PART : BEGINNING, ...typed.split(/[\s,]+/).map((word) => fitOf(word, ...names))), near: true, lastIndex: c.lastIndex,
       };
     }));

@@ -1,21 +1,23 @@
-// The dialogs that list messages: followed threads, the user's mentions, and the pins and files of a conversation. chat/activity_lists.js opens them.
+// The dialogs that list messages: the user's mentions and saved messages, and the pins and files of a conversation. chat/activity_lists.js opens them.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, el, fill, reconcile, showError } from '../../lib/dom.js';
-import { count } from '../../lib/numbers.js';
 import { on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { activityOf, onActivity, pin } from '../../chat/activity.js';
-import { followedThreads } from '../../chat/activity_lists.js';
 import { filesOf, renderBrief } from '../../chat/attachments.js';
-import { isWritable, joined, pushedMessage } from '../../chat/conversations.js';
+import { isSaved, savedMessages, setSaved } from '../../chat/choices.js';
+import { isWritable, joined, pushedMessage, threadMessages } from '../../chat/conversations.js';
 import { fetchAgain } from '../../chat/drafts.js';
-import { isHidden } from '../../chat/hidden_mentions.js';
 import { fileViews } from '../../chat/on_demand.js';
-import { avatarOf, nameOf, titleOf } from '../../chat/people.js';
-import { linkToMessage, linkToThread } from '../../chat/places.js';
+import { nameOf, titleOf } from '../../chat/people.js';
+import { linkToMessage } from '../../chat/places.js';
 import { renderOrigin } from '../../chat/row.js';
 import { when } from '../../chat/text.js';
+import { isUnseen } from '../../chat/waiting.js';
+
+export { offerReadAll } from './read_all.js';
+export { ThreadsView } from './threads.js';
 
 /** @typedef {{hit: Received.Hit, m: Received.Message, part?: number}} Item part: which of its files a row shows */
 /**
@@ -27,6 +29,8 @@ import { when } from '../../chat/text.js';
  * @property {(items: Item[]) => string} [lacks] says what the whole list does not have
  */
 
+const SAVED_PAGE = 20;
+
 /** @type {{items: Item[], render(): void, isShown(): boolean} | null} the list that was opened last */
 let shown = null;
 
@@ -35,31 +39,6 @@ const pages = (query) => async (before) => (await askNow({ listMessages: { ...qu
 
 /** @param {Item} item */
 const hasText = ({ m }) => !m.unsent;
-
-/** @param {Received.Message} m */
-function isUnread(m) {
-  const isBehindMark = m.seq > (joined().find((c) => c.id === m.conversation)?.read ?? Infinity);
-  if (m.placement !== 'PLACEMENT_THREAD') return isBehindMark;
-  const { following, read } = activityOf({ conversation: m.conversation, seq: m.replyTo });
-  return following ? m.seq > read : isBehindMark && isHidden(m);
-}
-
-/** @param {() => boolean} isShown */
-export const showThreads = (isShown) => show(isShown, {
-  fetch: (before) => followedThreads(askNow, before),
-  choose: (items) => items.filter(({ m }) => activityOf(m).following).sort((a, b) => {
-    const [x, y] = [activityOf(a.m), activityOf(b.m)];
-    return Number(y.unread > 0) - Number(x.unread > 0) || (y.lastReplyDate || b.m.date) - (x.lastReplyDate || a.m.date);
-  }),
-  render(item) {
-    const { m } = item;
-    const { replies, repliers, unread, lastReplyDate } = activityOf(m);
-    return renderItem(item, linkToThread(m.conversation, m.seq),
-      el('span.replies', el('span.faces', repliers.map((name) => avatarOf(name))), el('b', replies ? count(replies, 'reply', 'replies') : 'No replies yet'), ' ',
-        unread && el('span.badge.mention', `${unread} new`), ' ', replies && el('small', el('span', 'Last reply '), when(lastReplyDate))));
-  },
-  empty: 'You follow no threads yet. You follow one when you begin it, reply in it, or are mentioned in it.',
-});
 
 /** @param {Received.Summary[]} rooms as they were before the list was read @returns {Kind['lacks']} */
 const unlistedMentions = (rooms) => (items) => {
@@ -70,11 +49,43 @@ const unlistedMentions = (rooms) => (items) => {
 /** @param {() => boolean} isShown */
 export const showMentions = (isShown) => show(isShown, {
   fetch: pages({ kind: 'LIST_KIND_MENTIONS' }),
-  choose: (items) => items.filter(hasText),
-  render: (item) => renderItem(item, linkToMessage(item.m), isUnread(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
+  choose: (items) => items.filter(hasText).sort((a, b) => Number(isUnseen(b.m)) - Number(isUnseen(a.m))),
+  render: (item) => renderItem(item, linkToMessage(item.m), isUnseen(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
   lacks: unlistedMentions(joined().map((c) => ({ ...c }))),
   empty: 'Nobody has mentioned you yet. Messages with your name, with @channel or @here, and replies to you are listed here.',
 });
+
+/** fetchSaved forgets a message that is gone, or that the account may no longer read. @param {import('../../chat/choices.js').Reference} saved @returns {Promise<Received.Hit[]>} */
+async function fetchSaved(saved) {
+  const reply = await askNow({ history: { conversation: saved.conversation, after: saved.seq - 1, limit: 1 } }).catch((error) => {
+    if (!/^E_(NO_SUCH_|NOT_MEMBER)/.test(error.code)) throw error;
+  });
+  const t = reply?.thread;
+  const m = t && threadMessages(t).find(({ seq, unsent }) => seq === saved.seq && !unsent);
+  if (t && m) return [{ message: m, author: m.name, in: t.room || (t.memberA === state.me.uid ? t.nameB : t.nameA) }];
+  setSaved(saved, false).catch(() => {}); // the next list tries again
+  return [];
+}
+
+/** @param {() => boolean} isShown */
+export function showSaved(isShown) {
+  const all = savedMessages();
+  return show(isShown, {
+    async fetch(from) {
+      const to = from + SAVED_PAGE;
+      return { hits: (await Promise.all(all.slice(from, to).map(fetchSaved))).flat(), next: to < all.length ? to : 0 };
+    },
+    choose: (items) => items.filter((item) => hasText(item) && isSaved(item.m)),
+    render: (item) => renderItem(item, linkToMessage(item.m), null, removal('Done', () => setSaved(item.m, false))),
+    empty: 'Nothing is saved. Save a message to come back to it later. Only you see this list.',
+  });
+}
+
+/** removal is a button that takes its row off the list. @param {string} label @param {() => Promise<unknown>} remove */
+const removal = (label, remove) => button(label, () => {
+  document.getElementById('dialog-title')?.focus(); // the button goes away
+  remove().catch(showError);
+}, '.quiet');
 
 /** @param {() => boolean} isShown */
 export function showPins(isShown) {
@@ -82,10 +93,8 @@ export function showPins(isShown) {
   return c && show(isShown, {
     fetch: pages({ kind: 'LIST_KIND_PINS', in: { id: c.id } }),
     choose: (items) => items.filter((item) => hasText(item) && activityOf(item.m).pinnedBy),
-    render: (item) => renderItem(item, linkToMessage(item.m), el('small', 'Pinned by ', nameOf(activityOf(item.m).pinnedBy)), isWritable(c) && button('Unpin', () => {
-      document.getElementById('dialog-title')?.focus(); // the button goes away
-      pin(item.m, true).catch(showError);
-    }, '.quiet')),
+    render: (item) => renderItem(item, linkToMessage(item.m), el('small', 'Pinned by ', nameOf(activityOf(item.m).pinnedBy)),
+      isWritable(c) && removal('Unpin', () => pin(item.m, true))),
     empty: `Nothing is pinned in ${titleOf(c)}. Select a message and choose Pin to keep it here for everybody.`,
   });
 }
@@ -113,7 +122,7 @@ async function show(isShown, kind) {
     isShown,
     render() {
       const items = kind.choose(list.items);
-      reconcile(rows, items, ({ m, part }) => JSON.stringify([m.index, part, m.edited, activityOf(m)]), kind.render);
+      reconcile(rows, items, ({ m, part }) => JSON.stringify([m.index, part, m.edited, activityOf(m), isUnseen(m)]), kind.render);
       fill(hint, !next && (kind.lacks?.(list.items) || (items.length === 0 && kind.empty)));
     },
   };
@@ -150,6 +159,8 @@ function moveFocus(event) {
 const shownItem = (conversation, seq) => shown?.isShown() && shown.items.find(({ m }) => m.conversation === conversation && m.seq === seq);
 
 onActivity((conversation, seq) => shownItem(conversation, seq) && shown?.render());
+
+on('counted', () => shown?.isShown() && shown.render());
 
 // An open list shows no text that was changed or taken back, or that the account may not see any more.
 on('push', (push) => {

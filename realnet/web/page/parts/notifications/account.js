@@ -10,7 +10,8 @@ import { accountKey, on, state, store, stored } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { run, runNow } from '../../net/sender.js';
-import { joined, renderList } from '../../chat/conversations.js';
+import { joined } from '../../chat/conversations.js';
+import { recount } from '../../chat/waiting.js';
 
 export const PAUSED_FOR_EVER = Number.MAX_SAFE_INTEGER;
 
@@ -72,7 +73,7 @@ function copyLevels() {
   const chosen = new Map(account.levels.map(({ conversation, level }) => [conversation, Object.entries(LEVELS).find(([, name]) => name === level)?.[0]]));
   for (const [id, { alerts }] of wishes) chosen.set(id, alerts);
   for (const id of new Set([...storedIDs('level'), ...chosen.keys()])) store(`level ${id}`, chosen.get(id) ?? '');
-  renderList();
+  recount();
 }
 
 /** @param {number} id @param {Alerts} alerts */
@@ -95,7 +96,7 @@ async function carryOver() {
         await refresh();
       }
       storeOwn(id, '');
-      renderList();
+      recount();
     }
   } catch (error) {
     if (!(error instanceof Refusal)) throw error; // after a refusal the choice stays the browser's, until the next attempt
@@ -109,7 +110,7 @@ export async function setAlerts(id, alerts) {
   const isShared = hasAccountSettings();
   storeOwn(id, isShared ? '' : alerts);
   store(`level ${id}`, isShared ? alerts : '');
-  renderList();
+  recount();
   if (!isShared) return;
   const wish = { alerts };
   wishes.set(id, wish);

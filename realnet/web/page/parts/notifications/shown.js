@@ -4,10 +4,11 @@ import { hasErasure, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, run } from '../../net/sender.js';
 import { onActivity, takeActivity } from '../../chat/activity.js';
-import { badgeCount, joined } from '../../chat/conversations.js';
+import { joined } from '../../chat/conversations.js';
 import { showBadge } from '../../chat/installed.js';
 import { goTo } from '../../chat/places.js';
 import { rootOf } from '../../chat/span.js';
+import { signs } from '../../chat/waiting.js';
 import { account } from './account.js';
 import { registration } from './device.js';
 
@@ -80,7 +81,7 @@ async function isRead({ conversation, seq, root }) {
 async function closeRead() {
   closeTimer = 0;
   for (const [notification, subject] of await allShown()) {
-    if (notification.tag === 'summary' ? document.hasFocus() && badgeCount() === 0 : await isRead(subject)) close(notification);
+    if (notification.tag === 'summary' ? document.hasFocus() && signs.badge === 0 : await isRead(subject)) close(notification);
   }
 }
 
@@ -103,7 +104,7 @@ async function closeErased() {
 }
 
 // Without a connection, pushes may have brought a newer number.
-const countOnIcon = () => state.online && showBadge(badgeCount());
+const countOnIcon = () => state.online && showBadge(signs.badge);
 
 // A reply that is seen in its thread needs no notification. The thread's pane tells the cluster so only if it was unread for a follower.
 on('seen', (replies) => {

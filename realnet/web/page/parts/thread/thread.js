@@ -10,7 +10,7 @@ import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
 import { noteRoot } from '../../chat/drafts.js';
 import { pendingInThread } from '../../chat/pending.js';
-import { labelOf, titleOf } from '../../chat/people.js';
+import { audienceOf, labelOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { rootOf } from '../../chat/span.js';
 import { renderPlain } from '../../chat/text.js';
@@ -84,7 +84,7 @@ export class ThreadPane {
     const m = this.#timeline.held(root);
     if (m && rootOf(m)) return location.replace(linkToThread(c.id, rootOf(m), root)); // a reply begins no thread of its own
     noteRoot(m);
-    fill(this.#title, 'Thread ', el('span', titleOf(c)));
+    fill(this.#title, 'Thread ', el('span', audienceOf(c)));
     // In a long thread the root is out of sight, and this line leads to it.
     const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), summaryOf(m) || whyNoText(m)]] : [];
     reconcile(this.#subject, subject, String, ([href, name, text]) => el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)));

@@ -23,7 +23,7 @@ let dragTimer = 0;
 let isOwnDrag = false; // of a picture in this page, which a browser also offers as a file
 
 function addTrays() {
-  for (const [composer, isShown] of /** @type {const} */ ([[panes.composer, state.open], [panes.thread?.composer, state.thread]])) {
+  for (const [composer, isShown] of /** @type {const} */ ([[panes.composer, state.open], [panes.thread?.composer, state.thread], [panes.threads?.composer, false]])) {
     if (!composer || composer.tray) continue;
     composer.tray = new Tray(composer);
     if (isShown) composer.load();
@@ -32,6 +32,8 @@ function addTrays() {
 
 /** paneAt is where a file goes that is given to target. @param {EventTarget | null} target */
 function paneAt(target) {
+  const answering = panes.threads?.composer;
+  if (answering?.element.isConnected && answering.tray && !theDialog().open) return { tray: answering.tray, section: $('talk'), title: 'your reply' };
   if (!state.open || $('app').hidden || theDialog().open) return null;
   const inThread = state.thread && ($('thread').contains(/** @type {Node} */ (target)) || !panes.timeline.isInSight());
   const tray = (inThread ? panes.thread?.composer : panes.composer)?.tray;

@@ -1,0 +1,204 @@
+// Draws the signs: the list of conversations with the marks at its edges, the title, the tab's icon, and the line that leads into threads.
+
+/** @import { Sign } from './signs.js' */
+import { $, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
+import { count } from '../lib/numbers.js';
+import { isGroup, isRoom, on, state } from '../lib/state.js';
+import { choiceOf, hasChoices, toggleChoice } from './choices.js';
+import { linkTo } from './conversations.js';
+import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, titleOf } from './people.js';
+import { THREADS, goTo, linkToThread } from './places.js';
+import { drafts, signs } from './waiting.js';
+
+/** @typedef {ReturnType<typeof describe>} Item */
+
+const LOCK = 'M5 9h10v8H5zM7 9V6a3 3 0 0 1 6 0v3';
+const PENCIL = 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3';
+const { compare } = new Intl.Collator();
+const list = $('lists');
+const tabIcon = /** @type {HTMLLinkElement} */ ($('tab-icon'));
+/** @type {Record<string, Promise<string> | string>} the address of the icon with each mark */
+const icons = { '': tabIcon.href };
+/** @type {Sign[]} in the order of the list, with those that it leaves out */
+let ordered = [];
+let frame = 0;
+
+/** @param {number} n */
+const short = (n) => (n > 999 ? '999+' : `${n}`);
+
+/** describe has all that a row shows. @param {Omit<Partial<Sign>, 'c'> & {c: Partial<Sign['c']> & {name: string}}} sign */
+function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, personal, drafts: begun = [] }) {
+  return {
+    id: c.id, name: c.name, title: titleOf(c), open, muted, waits, added, unread, mentions,
+    personal: mentions > 0 || Boolean(personal && !isRoom(c)),
+    draft: begun.length > 0,
+    online: isOnline(c.name),
+    locked: c.private && !c.group,
+    note: (c.archived && 'archived') || (muted && 'muted') || (personOf(c.name)?.guest && 'guest'),
+  };
+}
+
+/** @param {Item} c */
+function renderItem(c) {
+  const members = isGroup(c) && othersIn(c).length + 1;
+  const spoken = [c.title, members && `group of ${members}`, c.locked && 'private', c.note, c.online && 'online', c.unread && `${c.unread} unread`,
+    c.mentions && count(c.mentions, 'mention'), c.added && 'you were added', c.draft && 'draft'];
+  const className = [c.unread + c.mentions && 'unread', c.waits && 'waits', c.personal && 'personal', c.muted && 'muted'].filter(Boolean).join(' ');
+  return el('li', el('a', { id: `c${c.id ?? `-${c.name}`}`, className, href: c.id ? linkTo(c.id) : `#/to/${c.name}`, title: c.title, tabIndex: -1, ariaCurrent: c.open ? 'page' : null },
+    el('span.unseen', spoken.filter(Boolean).join(', ')), el('span.seen', { ariaHidden: 'true' },
+      isRoom(c) ? el('span.hash', c.locked ? icon(LOCK) : '#') : members ? el('span.avatar.several', `${members}`) : avatarOf(c.name, true),
+      isRoom(c) ? el('bdi.name', c.name.slice(1)) : el('span.name', headingOf(c)),
+      c.draft && el('span.draft', { title: 'You have a draft here' }, icon(PENCIL)),
+      c.note && el('small', c.note),
+      c.added && !c.unread && el('span.added', 'new'),
+      c.mentions && el(c.muted ? 'span.badge' : 'span.badge.mention', `@${c.mentions}`),
+      c.unread && el(isRoom(c) ? 'span.badge.plain' : 'span.badge.direct', short(c.unread)))));
+}
+
+/** @param {string} id @param {Item[]} items @param {string} hint stands in an empty section @param {string | false} [adder] the button that it stands for */
+function renderSection(id, items, hint = '', adder = false) {
+  if (items.length > 0 || !hint) reconcile($(id), items, (c) => Object.values(c).join(), renderItem);
+  else if (choiceOf('only-unread')) fill($(id), el('li.hint', 'Nothing unread'));
+  else reconcile($(id), [hint], String, () => (adder ? el('li', button(hint, () => $(adder).click(), '.quiet')) : el('li.hint', hint)));
+}
+
+function renderList() {
+  const all = [...signs.conversations.values()];
+  const byName = (/** @type {Sign} */ { c: a }, /** @type {Sign} */ { c: b }) => Number(a.archived) - Number(b.archived) || compare(a.name, b.name);
+  const sections = [all.filter((s) => s.starred).sort(byName), all.filter((s) => !s.starred && isRoom(s.c)).sort(byName),
+    all.filter((s) => !s.starred && !isRoom(s.c)).sort((a, b) => b.c.lastIndex - a.c.lastIndex)];
+  ordered = sections.flat();
+  const [starred, rooms, people] = sections.map((section) => section.filter((s) => s.listed).map(describe));
+  const unbegun = drafts.filter((d) => !d.conversation && !isRoom(d) && !all.some((s) => s.c.name === d.name))
+    .map(({ name }) => describe({ c: { name }, drafts: [0], open: name === state.open?.name }));
+  const refocus = list.contains(document.activeElement) && focusKeeper(); // a row may move to another section
+  $('starred-heading').hidden = starred.length === 0;
+  renderSection('starred', starred);
+  renderSection('rooms', rooms, state.me.guest ? 'A member can add you to rooms.' : 'Find a room', !state.me.guest && 'add-room');
+  renderSection('people', [...unbegun, ...people], 'Write to somebody', 'add-person');
+  if (refocus && !list.contains(document.activeElement)) refocus();
+  // The rows are one stop for Tab, and the arrow keys move among them.
+  const [stop, old] = [list.querySelector('a[aria-current]') ?? list.querySelector('a'), list.querySelector('a[tabindex="0"]')];
+  if (stop === old) return;
+  old?.setAttribute('tabindex', '-1');
+  stop?.setAttribute('tabindex', '0');
+}
+
+/** @param {string} id of a button above the list @param {number} n @param {string} spoken */
+function renderView(id, n, spoken) {
+  $(id).className = n ? 'quiet unread waits personal' : 'quiet';
+  reconcile(/** @type {Element} */ ($(id).lastElementChild), n ? [n] : [], String, () => el('span.badge.mention', short(n), el('span.unseen', spoken)));
+}
+
+// renderEdges marks the edges of the list beyond which something waits. A mark leads first to what is meant for the user.
+function renderEdges() {
+  frame = 0;
+  const { top, bottom } = list.getBoundingClientRect();
+  /** @type {Record<string, HTMLElement[]>} the nearest first */
+  const beyond = { above: [], below: [] };
+  for (const row of /** @type {NodeListOf<HTMLElement>} */ (list.querySelectorAll('.waits'))) {
+    const box = row.getBoundingClientRect();
+    if (box.top + box.height / 4 < top + (beyond.above.length > 0 ? box.height : 0)) beyond.above.unshift(row); // that mark covers a row
+    if (box.bottom - box.height / 4 > bottom) beyond.below.push(row);
+  }
+  for (const [edge, rows] of Object.entries(beyond)) {
+    const personal = rows.filter((row) => row.matches('.personal'));
+    const text = rows.length > 0 ? `${rows.length} unread ${edge}${personal.length > 0 ? `, ${personal.length} for you` : ''}` : '';
+    if ($(edge).textContent !== text) fill($(edge), text).hidden = !text;
+    $(edge).classList.toggle('primary', personal.length > 0);
+    $(edge).onclick = () => {
+      const row = personal[0] ?? rows[0];
+      row.scrollIntoView({ block: 'center' });
+      row.focus();
+    };
+  }
+}
+
+function renderEdgesSoon() {
+  frame ||= requestAnimationFrame(renderEdges);
+}
+
+/** @param {string} mark @returns {Promise<string>} */
+async function drawIcon(mark) {
+  const canvas = el('canvas', { width: 64, height: 64 });
+  const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
+  const logo = /** @type {HTMLImageElement} */ ($('logo'));
+  await logo.decode().then(() => pen.drawImage(logo, 0, 0, 64, 64), () => {}); // the dot alone is a sign too
+  Object.assign(pen, { fillStyle: mark === 'personal' ? '#e0301e' : '#f2b632', strokeStyle: '#fff', lineWidth: 4 });
+  pen.arc(46, 18, mark === 'personal' ? 16 : 12, 0, 2 * Math.PI);
+  pen.fill();
+  pen.stroke();
+  return new Promise((done) => canvas.toBlob((png) => done(png ? URL.createObjectURL(png) : icons[''])));
+}
+
+/** @param {string} mark */
+async function renderIcon(mark) {
+  if (mark === tabIcon.className) return;
+  tabIcon.className = mark;
+  const href = await (icons[mark] ??= drawIcon(mark));
+  if (mark === tabIcon.className) tabIcon.href = href;
+}
+
+/** renderLeads shows where the signs of the open conversation come from, if that is a thread: its root may be far up. @param {Sign} [sign] */
+function renderLeads(sign) {
+  const threads = sign?.threads.filter((t) => t.inList && t.root !== state.thread) ?? [];
+  const draft = sign?.drafts.find((root) => root !== state.thread);
+  /** @type {[number | undefined, string][]} */
+  const leads = [[threads.at(0)?.root, `New replies in ${threads.length > 1 ? `${threads.length} threads` : 'a thread'}`], [draft, 'Your draft in a thread']];
+  reconcile($('leads'), leads.flatMap(([root, text]) => (sign && root ? [[linkToThread(sign.c.id, root), text]] : [])), String, ([href, text]) => el('a', { href }, text));
+}
+
+function render() {
+  if (!list.isConnected) return; // signed out
+  const sign = signs.conversations.get(state.open?.id ?? 0);
+  const place = state.open ? titleOf(state.open) : location.hash === THREADS && 'Threads';
+  renderList();
+  renderView('threads', signs.threads, ' with new replies');
+  renderView('mentions', signs.mentions, ' new');
+  renderEdgesSoon();
+  renderLeads(sign);
+  renderIcon(signs.icon);
+  document.title = `${signs.title}${place ? `${place} · ` : ''}Parley`;
+  $('threads').ariaCurrent = place && !state.open ? 'page' : null;
+  $('only-unread').ariaPressed = `${Boolean(choiceOf('only-unread'))}`;
+  Object.assign($('star'), { hidden: !sign || !hasChoices(), ariaPressed: `${Boolean(sign?.starred)}` });
+  // On a phone, these buttons lead towards the list.
+  const { waits, personal } = signs.elsewhere;
+  for (const node of [$('open-menu'), $('close-admin'), $('thread').querySelector('.close')]) {
+    node?.classList.toggle('dot', waits);
+    node?.setAttribute('data-count', personal > 99 ? '99+' : `${personal || ''}`);
+  }
+  $('open-menu').title = personal ? `${count(personal, 'unread message')} for you` : waits ? 'Unread messages' : '';
+}
+
+/** goToUnread opens the next conversation or thread in which something waits. The open conversation's threads come first. @param {number} step */
+export function goToUnread(step) {
+  const all = step > 0 ? ordered : [...ordered].reverse();
+  const at = all.findIndex((s) => s.open);
+  const here = all[at]?.threads.find((t) => t.root > state.thread);
+  const next = here ? all[at] : [...all.slice(at + 1), ...all.slice(0, at + 1)].find((s) => s.waits || s.threads.length > 0);
+  if (!next) return toast('Nothing is unread.');
+  const { root } = here ?? next;
+  goTo(root ? linkToThread(next.c.id, root) : linkTo(next.c.id));
+}
+
+list.onkeydown = (event) => {
+  const rows = [...list.querySelectorAll('a')];
+  const at = rows.findIndex((row) => row === event.target);
+  const to = { ArrowUp: at - 1, ArrowDown: at + 1, Home: 0, End: rows.length - 1 }[event.key];
+  if (at < 0 || to === undefined || event.altKey) return;
+  event.preventDefault();
+  rows[to]?.focus();
+};
+list.onscroll = renderEdgesSoon;
+new ResizeObserver(renderEdgesSoon).observe(list);
+$('only-unread').onclick = () => toggleChoice('only-unread');
+$('star').onclick = () => toggleChoice(`star:${state.open?.id}`);
+
+on('counted', render);
+onPeople(render);
+on('ended', () => renderIcon(''));
+on('opened', () => {
+  renderLeads(signs.conversations.get(state.open?.id ?? 0));
+  list.querySelector('a[aria-current]')?.scrollIntoView({ block: 'nearest' });
+});

@@ -1,0 +1,95 @@
+// signsOf decides all signs of what waits for the user: in the list, the title, the icons, Threads and Mentions.
+//
+// The rule: whatever waits has a sign, and each sign leads to something that the user has not seen. TestSignsFollowTheRule checks it.
+
+/** @import { Alerts, Conversation } from './conversations.js' */
+/** @import { Mention, Unread } from './unread.js' */
+import { countsAll, markOf, streamKey } from './unread.js';
+
+/** @typedef {{conversation: number, root: number, read: number, unread: number, lastReply: number}} Followed a thread that the user follows */
+/**
+ * @typedef {object} Facts
+ * @property {number} me
+ * @property {Conversation[]} conversations of which the user is a member
+ * @property {Map<string, Followed>} threads by streamKey
+ * @property {Unread} unread
+ * @property {Set<number>} seen the positions of the replies that this tab has shown. A thread has no mark for those who do not follow it
+ * @property {(id: number) => Alerts} alertsOf
+ * @property {(key: string) => string} choiceOf
+ * @property {{conversation: number, root: number}[]} drafts
+ * @property {number} open the id of the conversation on the screen, or 0
+ */
+/** @typedef {ReturnType<typeof signOf>} Sign of one conversation */
+
+/** @template T @param {T[]} list @param {(item: T) => number | boolean} amount */
+export const sum = (list, amount) => list.reduce((total, item) => total + Number(amount(item)), 0);
+
+/** @param {Facts} facts */
+export function signsOf(facts) {
+  const withNews = [...facts.threads.values()].filter((t) => t.unread);
+  const all = facts.conversations.map((c) => signOf(c, withNews.filter((t) => t.conversation === c.id), facts));
+  const loud = all.filter((s) => !s.muted);
+  const [total, mentions, badge] = [sum(loud, (s) => s.total), sum(loud, (s) => s.mentions), sum(loud, (s) => s.personal)];
+  const others = all.filter((s) => !s.open);
+  return {
+    conversations: new Map(all.map((s) => [s.c.id, s])),
+    threads: sum(all, (s) => s.threads.length),
+    mentions: sum(all, (s) => s.mentions),
+    title: total ? `(${total}${mentions ? `, @${mentions}` : ''}) ` : '',
+    badge, // the number on the icon of the installed page
+    icon: badge ? 'personal' : total || loud.some((s) => s.added) ? 'unread' : '',
+    // for the button that opens the list on a phone
+    elsewhere: { waits: others.some((s) => s.waits) || all.some((s) => s.threads.length > 0), personal: sum(others, (s) => (s.muted ? s.mentions : s.personal)) },
+  };
+}
+
+/** isNewMention says whether the user has yet to see a mention in c. @param {Mention} m @param {Conversation} c @param {Pick<Facts, 'threads' | 'seen'>} facts */
+export function isNewMention(m, c, { threads, seen }) {
+  if (m.placement !== 'PLACEMENT_THREAD') return m.seq > c.read;
+  const thread = threads.get(streamKey(c.id, m.replyTo));
+  return thread ? thread.unread > 0 && m.seq > thread.read : m.seq > c.read && !seen.has(m.index);
+}
+
+/** countIn counts each message once, though a reply may be a mention too, and stand in the conversation. @param {Conversation} c @param {Followed[]} withNews @param {boolean} all @param {Facts} facts */
+function countIn(c, withNews, all, facts) {
+  const listed = facts.unread.mentions.filter((m) => m.conversation === c.id);
+  const inThreads = listed.filter((m) => m.placement === 'PLACEMENT_THREAD');
+  const fresh = inThreads.filter((m) => isNewMention(m, c, facts));
+  const unfollowed = fresh.filter((m) => !facts.threads.has(streamKey(c.id, m.replyTo)));
+  const mentionsOutside = Math.max(c.mentions - sum(inThreads, (m) => m.seq > c.read), 0);
+  const threads = withNews.map((t) => ({ root: t.root, ...facts.unread.count(c, t.root, t), mentioned: fresh.some((m) => m.replyTo === t.root) })).filter((t) => t.n);
+  const inBoth = threads.flatMap((t) => t.waiting.filter((m) => m.inBoth));
+  const inThreadsOnly = sum(threads, (t) => t.n) - inBoth.length;
+  const replies = inThreadsOnly + (all ? 0 : inBoth.length); // that messages does not count
+  const messages = all ? facts.unread.count(c, 0, markOf(c)).n : 0;
+  const personal = mentionsOutside + unfollowed.length + inThreadsOnly + sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
+  return {
+    messages, replies, threads, personal,
+    mentions: mentionsOutside + fresh.length,
+    total: Math.max(all ? messages + replies + unfollowed.length : 0, personal),
+    // where the first of them is: 0 is the conversation itself
+    root: messages || mentionsOutside ? 0 : fresh.at(-1)?.replyTo ?? threads.at(0)?.root ?? 0,
+  };
+}
+
+/** @param {Conversation} c @param {Followed[]} withNews its threads @param {Facts} facts */
+function signOf(c, withNews, facts) {
+  const { choiceOf } = facts;
+  const alerts = facts.alertsOf(c.id);
+  const [isRoom, muted, open] = [c.name[0] === '#', alerts === 'mute', c.id === facts.open];
+  const { messages, replies, mentions, threads, total, personal, root } = countIn(c, withNews, countsAll(alerts), facts);
+  const showsReplies = !isRoom && !muted; // a room leaves them to Threads
+  const unread = messages + (showsReplies ? replies : 0);
+  const wasOpened = c.read <= parseInt(choiceOf(`opened:${c.id}`)) + 1; // c.added allows for a notice after the join
+  const added = Boolean(c.added) && !muted && !c.archived && !wasOpened;
+  const waits = unread + mentions > 0 || added;
+  const drafts = facts.drafts.filter((d) => d.conversation === c.id && (d.root || !open)).map((d) => d.root);
+  const closed = choiceOf(`closed:${c.id}`) === `${c.last}`;
+  return {
+    c, open, muted, unread, mentions, added, waits, drafts, total, root,
+    personal: (alerts || (isRoom ? 'mentions' : 'all')) === 'all' ? total : personal, // what notifies, unless c is muted
+    threads: threads.map((t) => ({ root: t.root, n: t.n, inList: showsReplies || t.mentioned })),
+    starred: Boolean(choiceOf(`star:${c.id}`)),
+    listed: open || waits || drafts.length > 0 || !(closed || choiceOf('only-unread')),
+  };
+}

@@ -1,0 +1,166 @@
+// Gathers the facts for signsOf, and keeps its last result. Whatever shows a sign reads it here, after the event counted.
+
+/** @import { Facts, Followed, Sign } from './signs.js' */
+import { emit, knowsLevel7, on, sleep, state } from '../lib/state.js';
+import { ask } from '../net/connection.js';
+import { aboutMessage, run } from '../net/sender.js';
+import { onActivity, takeActivity, tell } from './activity.js';
+import { choiceOf, choose } from './choices.js';
+import { alertsOf, joined, unreadIn } from './conversations.js';
+import { draftPlaces, isDraftKey } from './drafts.js';
+import { seen } from './hidden_mentions.js';
+import { isNewMention, signsOf, sum } from './signs.js';
+import { Unread, streamKey } from './unread.js';
+
+const PAGE = 100;
+const FEED_MS = 300; // by then the feed has usually brought the message that a summary counts
+const RETURN_MS = 10000; // the pages of a failed server spread their questions over this time
+
+const unread = new Unread();
+/** @type {Map<string, Followed>} */
+const threads = new Map();
+/** @type {Set<string>} those of them that a new connection has not confirmed yet */
+let unconfirmed = new Set();
+/** @type {ReturnType<typeof draftPlaces>} */
+export let drafts = [];
+let timer = 0;
+/** @type {'idle' | 'asking' | 'outdated'} outdated: the facts have changed while it was asking */
+let phase = 'idle';
+let hasListed = false;
+
+/** @returns {Facts} */
+const facts = () => ({ me: state.me.uid, conversations: joined(), threads, unread, seen, alertsOf, choiceOf, drafts, open: state.open?.id ?? 0 });
+
+export let signs = signsOf(facts());
+
+/** newReplies counts what waits in a thread. @param {number} conversation @param {number} root */
+export const newReplies = (conversation, root, from = signs) => from.conversations.get(conversation)?.threads.find((t) => t.root === root)?.n ?? 0;
+
+/** countOf is the one number for a place that has no room for two. @param {{id: number}} c */
+export function countOf({ id }) {
+  const sign = signs.conversations.get(id);
+  return sign ? Math.max(sign.unread, sign.mentions) : 0;
+}
+
+/** @param {Received.Message} m a mention */
+export function isUnseen(m) {
+  const sign = signs.conversations.get(m.conversation);
+  return Boolean(sign && isNewMention(m, sign.c, { threads, seen }));
+}
+
+function decide() {
+  const was = signs;
+  signs = signsOf(facts());
+  emit('counted');
+  for (const { conversation, root } of threads.values()) if (newReplies(conversation, root, was) !== newReplies(conversation, root)) tell({ conversation, seq: root });
+}
+
+export function recount() {
+  clearTimeout(timer);
+  timer = 0;
+  decide();
+  if (phase !== 'idle') phase = 'outdated';
+  else if (knowsLevel7()) askForTheRest();
+}
+
+function recountSoon() {
+  timer ||= setTimeout(recount);
+}
+
+async function askForTheRest() {
+  phase = 'outdated';
+  while (phase === 'outdated') {
+    await sleep(FEED_MS);
+    phase = 'asking';
+    await unread.update(facts(), ask).catch(() => {}); // the servers' counts stand
+    decide();
+  }
+  phase = 'idle';
+}
+
+/** acceptRoom ends the sign of a room to which the user was added. @param {Sign} [sign] */
+export const acceptRoom = (sign) => sign?.added && choose(`opened:${sign.c.id}`, `${sign.c.read}`);
+
+/** @param {import('./activity.js').Subject} m the root of a thread */
+function note(m) {
+  const key = streamKey(m.conversation, m.seq);
+  const { following, read, unread: n, lastReply } = takeActivity(m);
+  const thread = following ? { conversation: m.conversation, root: m.seq, read, unread: n, lastReply } : undefined;
+  if (JSON.stringify(thread) === JSON.stringify(threads.get(key))) return;
+  unconfirmed.delete(key);
+  if (thread) threads.set(key, thread);
+  else threads.delete(key);
+  recountSoon();
+}
+
+/** followedThreads gives the newest ones. It reads on until a page has no news, and gives what follows as next. */
+export async function followedThreads(query = ask, before = 0) {
+  /** @type {Received.Message[]} */
+  const roots = [];
+  for (let next = before; ;) {
+    const { found } = await query({ listMessages: { kind: 'LIST_KIND_FOLLOWED_THREADS', before: next, limit: PAGE } });
+    const page = found.hits.flatMap((hit) => hit.message ?? []);
+    roots.push(...page);
+    page.forEach(note);
+    ({ next } = found);
+    if (next && (page.length === 0 || page.some((m) => m.activity?.unread))) continue;
+    recount();
+    return { roots, next };
+  }
+}
+
+async function loadThreads() {
+  if (!knowsLevel7()) return;
+  const mine = unconfirmed = new Set(threads.keys());
+  const answer = await followedThreads().catch(() => null);
+  if (!answer || mine !== unconfirmed) return;
+  for (const m of answer.roots) mine.delete(streamKey(m.conversation, m.seq));
+  for (const key of mine) threads.delete(key);
+  recountSoon();
+}
+
+function loadDrafts() {
+  drafts = draftPlaces();
+  recountSoon();
+}
+
+function askAgain() {
+  unread.forget();
+  recountSoon();
+}
+
+// A reply that was read in its thread may be all that is unread in its conversation. Then that mark moves too, for the other devices.
+on('seen', (replies) => {
+  const c = signs.conversations.get(replies[0].conversation)?.c;
+  const fresh = replies.filter((m) => c && m.seq > c.read && m.author !== state.me.uid);
+  const inBoth = sum(fresh, (m) => m.placement === 'PLACEMENT_BOTH');
+  const mentions = sum(fresh, (m) => unread.mentions.some(({ index }) => index === m.index));
+  const last = fresh.at(-1);
+  if (!c || !last || inBoth + mentions === 0 || inBoth < unreadIn(c) || mentions < c.mentions) return;
+  run({ markRead: { in: { id: c.id }, seq: last.seq } }, null, aboutMessage(last)).catch(() => {}); // at worst the sign stays
+});
+
+on('listed', () => {
+  if (hasListed) setTimeout(askAgain, RETURN_MS * Math.random());
+  hasListed = true;
+  loadDrafts();
+  loadThreads();
+});
+on('erased', () => {
+  askAgain();
+  loadThreads();
+});
+on('push', ({ event, message }) => {
+  if (event.kind === 'EVENT_KIND_CATCH_UP') askAgain();
+  if (message) unread.pushed(message, state.me.uid);
+  if (event.kind === 'EVENT_KIND_EDIT') recountSoon();
+});
+on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)));
+on('drafted', loadDrafts);
+on('changed', (c) => drafts.some((d) => !d.conversation && d.name === c.name) && loadDrafts());
+for (const event of /** @type {const} */ (['changed', 'chosen', 'seen'])) on(event, recountSoon);
+onActivity((conversation, seq) => note({ conversation, seq }));
+addEventListener('storage', ({ key, oldValue, newValue }) => {
+  if (isDraftKey(key) && !(oldValue && newValue)) setTimeout(loadDrafts, FEED_MS); // the other tab writes several keys
+  if (/\/((level|alerts|all) |only-unread)/.test(key ?? '')) recountSoon();
+});

@@ -1,0 +1,27 @@
+// How a conversation stands in the user's list: with a star, or closed.
+
+import { button, checkbox, closeDialog, el, toast } from '../../lib/dom.js';
+import { isRoom } from '../../lib/state.js';
+import { choiceOf, choose, hasChoices, toggleChoice } from '../../chat/choices.js';
+import { linkTo } from '../../chat/conversations.js';
+import { titleOf } from '../../chat/people.js';
+import { goTo } from '../../chat/places.js';
+import { signs } from '../../chat/waiting.js';
+
+/** @param {Received.Summary} c */
+export function listChoice(c) {
+  const key = `star:${c.id}`;
+  const star = checkbox('Star: keep it at the top of my list', 'star', { checked: Boolean(choiceOf(key)), onchange: () => toggleChoice(key) });
+  return hasChoices() && el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => close(c)));
+}
+
+/** close goes on to a conversation in which nothing waits, so that nothing is marked as read unasked. @param {Received.Summary} c */
+function close(c) {
+  const sign = signs.conversations.get(c.id);
+  const others = [...signs.conversations.values()].filter((s) => s !== sign);
+  const next = others.find((s) => s.listed && !s.waits) ?? others.find((s) => !s.waits) ?? others.at(0);
+  closeDialog();
+  if (next) goTo(linkTo(next.c.id));
+  toast(sign?.waits ? `${titleOf(c)} leaves your list once you have read all of it.` : `${titleOf(c)} is closed until it has a new message.`);
+  return choose(`closed:${c.id}`, `${(sign?.c ?? c).last}`);
+}

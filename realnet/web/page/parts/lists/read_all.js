@@ -1,0 +1,23 @@
+// Marking everything as read.
+
+import { confirm, speak, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { aboutMessage, runNow } from '../../net/sender.js';
+import { activityOf } from '../../chat/activity.js';
+import { acceptRoom, signs } from '../../chat/waiting.js';
+
+// offerReadAll marks what waits now. A message that arrives while the question is open stays unread.
+export function offerReadAll() {
+  const waiting = [...signs.conversations.values()].filter((s) => s.waits || s.threads.length > 0);
+  if (waiting.length === 0) return toast('Nothing is unread.');
+  const about = aboutMessage(state);
+  /** @type {Command[]} */
+  const marks = waiting.flatMap(({ c: { id, last }, threads }) => [{ markRead: { in: { id }, seq: last } },
+    ...threads.map(({ root }) => ({ markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply } }))]);
+  const mentions = signs.mentions ? `, with ${count(signs.mentions, 'mention')} of you` : '';
+  confirm('Mark everything as read?', `This marks what waits in ${count(waiting.length, 'conversation')}${mentions}. It holds on all your devices.`, 'Mark as read', async () => {
+    await Promise.all([...marks.map((mark) => runNow(mark, null, about)), ...waiting.map(acceptRoom)]);
+    speak('Everything is marked as read.');
+  }, '.primary');
+}
