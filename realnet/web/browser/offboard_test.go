@@ -17,7 +17,7 @@ func TestOffboarding(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	lea, ops := c.person(chat.Signup{Name: "lea"}), chat.Where{Name: "#ops"}
+	lea, ops := c.named("lea", "Lea Brandt"), chat.Where{Name: "#ops"}
 	c.give(chat.SetRole{Name: "lea", Admin: true})
 	token := strings.Repeat("a", 32)
 	lea.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true})
@@ -26,7 +26,7 @@ func TestOffboarding(t *testing.T) {
 	lea.do(chat.CreateBot{Name: "digest", Hash: chat.InviteHash{1}})
 	url := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
 
-	ada.clicks("Administration", "lea", "Suspend")
+	ada.clicks("Administration", "Lea Brandt", "Suspend")
 	ada.sees(".consequences", "alerts in #ops")
 	ada.clicks("Revoke the tokens of these bots", "Suspend")
 	ada.sees(".row", "No token")
@@ -34,7 +34,7 @@ func TestOffboarding(t *testing.T) {
 	ada.sees(".stopped", "lea is suspended")
 	postTo(t, url, `{"text":"one"}`, http.StatusForbidden)
 
-	ada.clicks("Accounts", "lea", "Offboard")
+	ada.clicks("Accounts", "Lea Brandt", "Offboard")
 	ada.sees(".belongings", "no other owner")
 	ada.submit("to", "digest")
 	ada.sees(".error", "cannot take over")
@@ -46,5 +46,5 @@ func TestOffboarding(t *testing.T) {
 	postTo(t, ada.shownSecret(), `{"text":"three"}`, http.StatusOK)
 	postTo(t, url, `{"text":"four"}`, http.StatusNotFound)
 	ada.until("location.hash = '#/to/lea'")
-	ada.sees(".composer", "lea is suspended")
+	ada.sees(".composer", "is suspended, and cannot read")
 }
