@@ -228,7 +228,8 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
-		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust",
+		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
+		"cmd/internal/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client"},
 	{name: "cmd/parleyd/internal/serve", ours: inParleyd("cli status setup storage sample") +

@@ -108,7 +108,7 @@ func (ev *evidence) noHole(r *Report) {
 	}
 	convs := slices.SortedFunc(maps.Keys(seen.top), func(a, b convID) int { return slices.Compare(a[:], b[:]) })
 	for _, conv := range convs {
-		room := hidden[0] + hidden[conv[0]] + ev.rooms.importedDirect[conv]
+		room := hidden[0] + hidden[conv[0]] + ev.rooms.importedDirect[conv] + uint64(len(ev.rooms.late.direct[conv]))
 		if conv[1] != 0 && conv[1] != conv[0] {
 			room += hidden[conv[1]]
 		}

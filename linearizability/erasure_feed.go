@@ -83,7 +83,7 @@ func (w *follower) passErased(f *feed, e *push) {
 	case !at.member:
 		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
 	default:
-		if e.Seq > at.seq+1 {
+		if e.Seq > w.rooms.late.past(e.Room, at.seq)+1 {
 			w.roomGap(f, e, at.seq+1)
 		}
 		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq)}

@@ -142,10 +142,10 @@ func (ev *evidence) eachRow(f func(*sighting)) {
 		if o.op != opHistory || !o.ok() {
 			continue
 		}
-		imported := ev.rooms.importedDirect[convOf(o.Conv)]
+		imported, late := ev.rooms.importedDirect[convOf(o.Conv)], ev.rooms.late.direct[convOf(o.Conv)]
 		for i := range o.ans.Rows {
 			row := &o.ans.Rows[i]
-			if !row.Edited && row.Seq > imported {
+			if !row.Edited && row.Seq > imported && !late[row.Seq] {
 				f(&sighting{row.Seq, row.From, row.Pos, o.ret, o, o.conv, o.ans.words[i]})
 			}
 		}

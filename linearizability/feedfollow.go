@@ -221,6 +221,9 @@ func (c *feedCheck) fall(e *push) Verdict {
 // nextDue is the first message of a conversation from seq on that no catch-up names, and that was not imported.
 func (w *follower) nextDue(conv convID, seq uint64) uint64 {
 	for seq = max(seq, w.rooms.importedDirect[conv]+1); ; {
+		for w.rooms.late.direct[conv][seq] {
+			seq++
+		}
 		i := slices.IndexFunc(w.deferred, func(d catchUp) bool { return d.conv == conv && d.from <= seq && seq <= d.to })
 		if i < 0 {
 			return seq
@@ -333,7 +336,7 @@ func (w *follower) missing(to, t uint64) *message {
 		if len(w.deferred) > 0 && w.nextDue(w.l.conv(m), uint64(m.seq)) != uint64(m.seq) {
 			continue
 		}
-		if m.op.call < t && !w.mayYetCome(m.op) {
+		if m.op.call < t && !m.op.updatesImport() && !w.mayYetCome(m.op) {
 			return m
 		}
 	}

@@ -34,8 +34,10 @@ func (o *operation) importsAccount() bool {
 	return o.isKind(AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel)
 }
 
-func (o *operation) beginsImport() bool   { return o.isKind(AdminImportBegin, AdminImportPrivate) }
-func (o *operation) importsMessage() bool { return o.isKind(AdminImportMessage, AdminImportNotice) }
+func (o *operation) beginsImport() bool { return o.isKind(AdminImportBegin, AdminImportPrivate) }
+func (o *operation) importsMessage() bool {
+	return o.isKind(AdminImportMessage, AdminImportNotice) || o.updatesImport()
+}
 func (o *operation) finishesImport() bool { return o.isKind(AdminImportFinish, AdminImportArchived) }
 
 func (o *operation) importsConversation() bool {
@@ -65,6 +67,9 @@ func (o *operation) eachMember(yield func(uid uint64, owner bool) bool) {
 func (sp *spec) importConversation(s *state, st *step) outcome {
 	if st.code() != "" {
 		return outcome{code: st.code()}
+	}
+	if st.updatesImport() {
+		return outcome{code: sp.updateImport(s, st)}
 	}
 	if st.beginsImport() {
 		if id := st.at; st.unknown() || st.ans.Room != 0 {
@@ -212,6 +217,11 @@ func (f *roomFacts) noteImport(o *operation) {
 	switch {
 	case o.beginsImport() && o.ok() && o.ans.Room != 0:
 		f.imports[o.ans.Room], f.began[o.ans.Room] = imported{begin: o}, o
+		return
+	case o.updatesImport():
+		if f.edited = true; o.adminKind() == AdminImportLate {
+			f.late.add(c, o)
+		}
 		return
 	case c.begin == nil || c.finish != nil:
 		return

@@ -230,10 +230,11 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 
 // roomMessage demands that message seq was sent, and is the same for everybody.
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
-	if c := w.rooms.imports[e.Room]; e.Seq <= c.last && !e.isEdit() && !e.isErased() {
+	late := w.rooms.late.inRoom[roomPlace{e.Room, seq}]
+	if c := w.rooms.imports[e.Room]; e.Seq <= c.last && !e.isEdit() && !e.isErased() || late && e.Kind == PushRoomMessage {
 		w.wrong(RuleFeedAgreement, f, e, c.finish, "event %d has message %d of %s, which was imported", e.N, e.Seq, w.roomName(e.Room))
 		return
-	} else if seq <= c.last {
+	} else if seq <= c.last || late {
 		return
 	}
 	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
@@ -314,7 +315,7 @@ func (w *follower) roomOrder(f *feed, e *push) {
 	case !at.member:
 		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
 	case e.Kind == PushRoomEdit:
-	case before > at.seq && !at.vague:
+	case before > w.rooms.late.past(e.Room, at.seq) && !at.vague:
 		w.roomGap(f, e, at.seq+1)
 	case before < at.seq:
 		w.wrong(RuleFeedRepeat, f, e, nil, "event %d goes back to message %d of %s, after message %d", e.N, e.Seq, w.roomName(e.Room), at.seq)
@@ -359,7 +360,7 @@ func (w *follower) roomsComplete() {
 	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
 		last := w.commands.newest[id]
 		at, known := w.progressIn(id)
-		behind, known := at.seq < last.saidSeq(), known && !at.vague
+		behind, known := w.rooms.late.past(id, at.seq) < last.saidSeq(), known && !at.vague
 		if behind && (known && (at.member || w.stays(id, last.saidSeq())) || !known && w.owedSinceSignup(last)) {
 			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
 		}

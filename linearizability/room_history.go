@@ -178,6 +178,7 @@ type roomFacts struct {
 	withoutDevice  bool                // there are webhooks, bots or imports
 	imports        map[uint64]imported // by id
 	importedDirect map[convID]uint64   // the last imported message of a direct conversation
+	late           lateMessages
 
 	guests []*operation // the commands that may have made guests
 

@@ -82,30 +82,36 @@ func sendBackup(spool replica.Spool, stream grpc.ServerStreamingServer[wire.Back
 	return nil
 }
 
-// snapshot is of the rows at or after everything that was acknowledged when it was asked for. Rows
-// are stored a moment after they are applied, so it waits until they are.
-func (s *Server) snapshot(ctx context.Context) (replica.Spool, error) {
+// awaitStored waits until the store has everything that was acknowledged before the call. Rows are stored a moment after they are applied.
+func (s *Server) awaitStored(ctx context.Context) error {
 	at, err := s.barrier(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	again := time.NewTicker(50 * time.Millisecond)
 	defer again.Stop()
 	for {
 		rows, err := s.store.Rows(nil) // of the newest index stored
 		if err != nil {
-			return nil, status.Errorf(codes.Internal, "read the store: %v", err)
+			return status.Errorf(codes.Internal, "read the store: %v", err)
 		}
 		if rows.Index >= at {
-			break
+			return nil
 		}
 		select {
 		case <-again.C:
 		case <-s.over:
-			return nil, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+			return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
 		case <-ctx.Done():
-			return nil, status.FromContextError(ctx.Err()).Err()
+			return status.FromContextError(ctx.Err()).Err()
 		}
+	}
+}
+
+// snapshot is of the rows at or after everything that was acknowledged when it was asked for.
+func (s *Server) snapshot(ctx context.Context) (replica.Spool, error) {
+	if err := s.awaitStored(ctx); err != nil {
+		return nil, err
 	}
 	spool, err := s.store.Export()
 	if err != nil {

@@ -1,8 +1,11 @@
 package realnet
 
 import (
+	"bytes"
 	"context"
+	"encoding/gob"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -13,6 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/row"
 	"parley/realnet/wire"
 )
 
@@ -82,6 +86,59 @@ func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.
 		return nil, err
 	}
 	return wire.EncodeReply(&r, ""), nil
+}
+
+// Read gives the imported messages with some rising ordinals, up to 4,096: see chat.ReadImported. They are at least as new as the
+// last Read of conversation 0, which waits for all that was acknowledged before it. A server of 0.3 gives errors.ErrUnsupported.
+func (im *Import) Read(ctx context.Context, id chat.ConversationID, ordinals []uint64) (list []chat.ImportedMessage, _ error) {
+	answer, err := im.admin.ReadImported(ctx, &wire.ReadImportedRequest{Conversation: uint64(id), Ordinals: ordinals}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	switch {
+	case status.Code(err) == codes.Unimplemented:
+		return nil, errors.ErrUnsupported
+	case err != nil:
+		return nil, socketError(im.dir, err, errNoMajority)
+	case id != 0:
+		err = gob.NewDecoder(bytes.NewReader(answer.GetGob())).Decode(&list)
+	}
+	return list, err
+}
+
+// ReadImported implements the wire's Admin.
+func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (*wire.ReadImportedReply, error) {
+	const attempts, most = 20, 4096
+	s, id := a.server, chat.ConversationID(w.GetConversation())
+	if n := len(w.GetOrdinals()); n > most {
+		return nil, status.Errorf(codes.InvalidArgument, "read %d imported messages: at most %d at once", n, most)
+	}
+	if id == 0 {
+		return &wire.ReadImportedReply{}, s.awaitStored(ctx)
+	}
+	fetch := func(ranges []row.Range) ([][]row.Row, error) {
+		rows, err := s.store.Rows(ranges)
+		return rows.Sets, err
+	}
+	for attempt := 1; ; attempt++ {
+		list, err := chat.ReadImported(id, w.GetOrdinals(), func(look func(*chat.State)) error {
+			_, err := readChat(ctx, s, func(state *chat.State) bool { look(state); return true })
+			if err == nil && attempt > 1 { // people write in this conversation, so the store was behind the state
+				err = s.awaitStored(ctx)
+			}
+			return err
+		}, fetch)
+		if err == nil {
+			var b bytes.Buffer
+			err := gob.NewEncoder(&b).Encode(list)
+			return &wire.ReadImportedReply{Gob: b.Bytes()}, err
+		}
+		if attempt == attempts || ctx.Err() != nil {
+			return nil, err
+		}
+	}
+}
+
+// ImportedNames is chat.State.ImportedNames, with all that was acknowledged before the call.
+func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[string]string, error) {
+	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
 func (im *Import) result(answer *wire.Reply, err error) (chat.Result, error) {

@@ -123,6 +123,8 @@ var wantedRefusals = map[string][]chat.Code{
 	"ImportAccount": {chat.BadImport, chat.BadName, chat.NameTaken, chat.NoSuchUser},
 	"BeginImport":   {chat.BadName},
 	"ImportMessage": {chat.NoSuchRoom, chat.NotAllowed, chat.NotMember, chat.NoSuchMessage},
+	"AdjustImport":  {chat.NoSuchRoom},
+	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
 }
 
@@ -146,7 +148,7 @@ func unmet(met map[string]int) []string {
 	}
 	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotLoggedIn,
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked,
-		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter,
+		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
 		wanted = append(wanted, string(mark))
 	}

@@ -22,9 +22,10 @@ import (
 )
 
 // The benchmark of imports. The real parleyd imports a generated export through a server that does not lead, while people send.
+// Then it imports a later export of the same workspace.
 
 var importBenchmark = tableBenchmark{"messages | export | imported after | a second | searchable after | importer's processor time | importer's memory | " +
-	"a server's memory | others' p99 before | meanwhile | slowest | failed | store", timeImport}
+	"a server's memory | others' p99 before | meanwhile | slowest | failed | store | a later export | its processor time | its memory", timeImport}
 
 // writeSlackExport is the subcommand slack.
 func writeSlackExport(args []string, out io.Writer) error {
@@ -45,6 +46,10 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 		if err := job.prepare(ctx, own, o.imports); err != nil {
 			return err
 		}
+		later := importJob{parleyd: job.parleyd, export: filepath.Join(own.dir, "later.zip")}
+		if later.counts, err = slacktest.WriteLater(later.export, o.imports); err != nil {
+			return err
+		}
 		l.timeline = &timeline{}
 		l.begin()
 		wait(ctx, o.warmup, nil)
@@ -54,11 +59,16 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 		begin := clock()
 		err := job.run(ctx, own)
 		end := clock()
+		if err == nil {
+			err = awaitIndex(ctx, l.conns[0])
+		}
+		indexed, store := clock(), own.diskUse().store
+		if err == nil {
+			err = later.run(ctx, own)
+		}
+		laterTook := clock() - indexed
 		l.window.close()
 		if l.stop(); err != nil {
-			return err
-		}
-		if err := awaitIndex(ctx, l.conns[0]); err != nil {
 			return err
 		}
 		serverMB := 0.0
@@ -66,10 +76,11 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 			serverMB = max(serverMB, p.memory())
 		}
 		before, meanwhile := l.timeline.within([]span{{rest, begin}}), l.timeline.within([]span{{begin, end}})
-		rows = append(rows, fmt.Sprintf("%s | %s MB | %.1f s | %s | %.0f s | %.1f s | %.0f MB | %.0f MB | %s ms | %s ms | %s ms | %d | %s MB",
+		rows = append(rows, fmt.Sprintf("%s | %s MB | %.1f s | %s | %.0f s | %.1f s | %.0f MB | %.0f MB | %s ms | %s ms | %s ms | %d | %s MB | %.1f s | %.1f s | %.0f MB",
 			gauge.Thousands(float64(job.counts.Messages)), mbText(job.bytes), (end-begin).Seconds(), gauge.Thousands(float64(job.counts.Messages)/(end-begin).Seconds()),
-			(clock()-begin).Seconds(), job.cpu.Seconds(), job.peakMB, serverMB,
-			gauge.Digits(before.P99), gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed(), mbText(own.diskUse().store)))
+			(indexed-begin).Seconds(), job.cpu.Seconds(), job.peakMB, serverMB,
+			gauge.Digits(before.P99), gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed(), mbText(store),
+			laterTook.Seconds(), later.cpu.Seconds(), later.peakMB))
 		return nil
 	})
 	return rows, err

@@ -16,6 +16,8 @@ func checkedProgram() hinttest.Program {
 	requires := func(cmd *cobra.Command) []string {
 		finds := cmd.PersistentPreRunE != nil || cmd.HasParent() && cmd.Parent().PersistentPreRunE != nil
 		switch {
+		case cmd.CommandPath() == "parleyd room restore":
+			return []string{"from", "owner"}
 		case cmd.Name() == "restore":
 			return []string{"name"}
 		case strings.Contains(cmd.Use, "--data") && !finds:

@@ -58,14 +58,24 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	o.sees("import slack "+export, cli.ExitOK, "2 were there already")
 	o.sees("import slack "+export, cli.ExitOK, "ada ada@example.com ")
 
+	// A later export is missed, and then continues the room.
+	reply := `[{"user":"U2","ts":"1600090000.000100","thread_ts":"1600000001.000100","text":"done"}]`
+	if err := os.WriteFile(filepath.Join(export, "ops", "2020-09-14.json"), []byte(reply), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o.sees("import slack --verify "+export, cli.ExitNo, "Closing Slack would lose 1 message.")
+	o.sees("import slack "+export, cli.ExitOK, "New: 1 message")
+	o.sees("import slack --verify "+export, cli.ExitOK, "Nothing in this export would be lost")
+
 	// The file of a deleted account comes again with its room. That of an erased account does not reach the cluster.
 	o.sees("user delete ada --yes", cli.ExitOK, "")
 	o.sees("room delete ops --confirm ops", cli.ExitOK, "")
-	o.sees("import slack "+export, cli.ExitOK, "Files: 1 imported")
+	o.sees("import slack "+export, cli.ExitOK, "was deleted in Parley")
+	o.sees("import slack --with-deleted-rooms "+export, cli.ExitOK, "Files: 1 imported")
 	o.sees("user delete ada --erase --confirm ada", cli.ExitOK, "and 1 file")
 	o.sees("room delete ops --confirm ops", cli.ExitOK, "")
 	before := c.Status(0).GetFiles().GetAll().GetFiles()
-	o.sees("import slack "+export, cli.ExitOK, "Files: 1 not available")
+	o.sees("import slack --with-deleted-rooms "+export, cli.ExitOK, "Files: none")
 	if now := c.Status(0).GetFiles().GetAll().GetFiles(); now > before {
 		t.Errorf("the cluster had %d files, and has %d", before, now)
 	}

@@ -52,10 +52,16 @@ var groups = []struct {
 	{"Running servers:", commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.Command}},
 	{"The cluster:", commands{status.Command, status.HealthCommand, admin.MembersCommand, admin.LeadCommand, admin.SetCommand,
 		setup.DomainCommand, admin.UpgradeCommand}},
-	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, admin.RoomCommand, admin.RetentionCommand}},
+	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
 	{"Backups and data:", commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
 		slack.ExportCommand}},
 	{"Checks and repair:", commands{storage.VerifyCommand, storage.LogCommand, storage.CondemnCommand, storage.RecoverCommand}},
+}
+
+func roomCommand(io cli.Stdio) *cobra.Command {
+	room := admin.RoomCommand(io)
+	room.AddCommand(slack.RestoreRoomCommand(io))
+	return room
 }
 
 // newRoot builds the command tree.

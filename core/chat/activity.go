@@ -123,6 +123,7 @@ func (s *State) keepActivity(x execution, sub *subject) {
 	}
 	out.Effects = appendDifference(out.Effects, before.listRows(msg), sub.listRows(msg))
 	s.markActive(sub.thread)
+	s.holdActivity(msg, stored.Bytes)
 }
 
 // listRows are the rows by which lists find a message with this activity, sorted as appendDifference needs them.

@@ -156,7 +156,8 @@ var fates = []struct {
 var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name domain certificate bucket web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
-	thread unsent edit edit_log edited activity_key reply reply_run shared_file reference imported_thread`)
+	thread unsent edit edit_log edited activity_key reply reply_run shared_file reference imported_thread
+	import_calendar import_continued import_update import_note imported_message`)
 
 func (w *leaver) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })

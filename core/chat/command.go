@@ -35,6 +35,7 @@ var commands = []Command{
 	AgeImports{}, ExpireImported{},
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
+	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

@@ -83,6 +83,7 @@
 // and erasure.
 //
 //	import.go import_account.go import_message.go import_finish.go import_site.go
+//	import_update.go import_read.go import_note.go import_adjust.go
 //
 // Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets and
 // notifications.

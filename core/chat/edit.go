@@ -82,6 +82,7 @@ func (s *State) revise(x execution, c Edit, unsend bool) {
 
 // rewrite gives the message of the evidence a new text, or none, and tells its readers.
 func (s *State) rewrite(x execution, v view, msg Message) {
+	s.outdateUpdate(msg.Conversation, msg.Seq)
 	at, out := x.at, x.out
 	msg.Edited, msg.Program = at.Index, s.IsProgram(msg.Author)
 	out.said, out.Edited = msg, &out.said

@@ -94,6 +94,8 @@ func examples() []Command {
 		BeginImport{Source: "T1/D1", Name: "#dm", Private: true, Pair: [2]UID{12, 300}},
 		ImportMessage{Conversation: 300, Seq: 9, Mark: "1.000200", Author: 12, Date: -5, Body: "hi", Notice: true, Edited: true, Quote: 3, Root: 2, Placement: InBoth,
 			OpensThread: true, EndsThread: true, Reactions: []ImportedReaction{{":party:", []UID{12, 300}}}, PinnedBy: 12, Files: FileIDsOf(7)},
+		UpdateImport{End: 400}, NoteImport{Key: "room 300", Note: "{}"}, RematchImport{Source: "T1/U1", UID: 12},
+		AdjustImport{Op: AdjustName, Room: 300, User: 12, Text: "#ops"},
 		FinishImport{Conversation: 300, Name: "#ops", Topic: "on call", Archived: true, Members: []UID{12, 300}, Owners: []UID{12}},
 	}
 }

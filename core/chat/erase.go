@@ -60,6 +60,7 @@ func (s *State) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
 
 // eraseThrough erases the messages of a conversation up to a number.
 func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
+	s.outdateUpdate(c.id, 0)
 	p := c.erasedPart()
 	p.through, p.changed = through, at.Index
 	s.changeErasedPart(at, c, p)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/core/row"
 )
 
 // generator gives a world random commands, for the properties that need no model. It fills their fields by name and type, so it knows
@@ -172,8 +174,11 @@ func (g *generator) erase(from DeviceID) {
 // nextOfImport goes on with the last import, or begins one.
 func (g *generator) nextOfImport() Command {
 	all := g.s.imports.conversations
+	if len(all) > 0 && g.draw(5) < 1+2*int(bit(all[len(all)-1].done)) {
+		return g.nextOfUpdate(pick(g, all...))
+	}
 	if len(all) == 0 || all[len(all)-1].done {
-		return BeginImport{fmt.Sprint(g.at.Index), "#old", true, pick(g, [2]UID{}, [2]UID{g.who.uid, g.anyUID()})}
+		return BeginImport{fmt.Sprint(g.at.Index), "#old", g.draw(4) > 0, pick(g, [2]UID{}, [2]UID{g.who.uid, g.anyUID()})}
 	}
 	to := all[len(all)-1]
 	if g.draw(6) == 0 {
@@ -185,6 +190,34 @@ func (g *generator) nextOfImport() Command {
 		msg.Root, msg.Placement, msg.OpensThread, msg.EndsThread = to.threads[0].root.Seq, InThread, false, g.draw(2) == 0
 	}
 	return g.s.WithoutErased(msg)
+}
+
+// nextOfUpdate opens an update, or takes a step.
+func (g *generator) nextOfUpdate(to *imported) Command {
+	if g.s.updated(to.id) == nil {
+		g.give(DeviceID{}, UpdateImport{})
+	}
+	u := g.s.imports.update
+	step := ImportMessage{Conversation: to.id, Seq: to.total() + 1, Author: cmp.Or(to.pair[0], g.anyUID()), Body: g.text("Body"), Note: "n",
+		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}}), Late: LateImport{Update: u.since, Step: u.steps + 1}}
+	rows := g.store.sorted()
+	read, err := ReadImported(to.id, []uint64{uint64(g.draw(int(step.Seq)))}, func(look func(*State)) error { look(g.s); return nil },
+		func(ranges []row.Range) (sets [][]row.Row, _ error) {
+			for _, r := range ranges {
+				found, _ := rows.fetch([]row.Range{r})
+				sets = append(sets, found)
+			}
+			return sets, nil
+		})
+	g.want("the error of a read", err, nil)
+	for _, m := range read {
+		if step.Late.Basis, step.Late.Amends = m.Basis, g.draw(2) == 0; step.Late.Amends {
+			step.Seq = m.Ordinal
+		} else {
+			step.Root, step.Placement = m.Ordinal, InThread
+		}
+	}
+	return pick[Command](g, g.s.WithoutErased(step), g.s.WithoutErased(step), AdjustImport{AdjustOp(1 + g.draw(9)), to.id, g.anyUID(), g.roomName()})
 }
 
 func (g *generator) anyUID() UID      { return pick(g, g.s.accounts...).uid }

@@ -29,6 +29,10 @@ type imports struct {
 
 	accountOf      map[string]UID // by source; looked up only, as the next
 	conversationOf map[string]*imported
+
+	notes  []*importNote          // by entry
+	noteOf map[string]*importNote // by key; looked up only
+	update update
 }
 
 // imported is a conversation that an import has begun.
@@ -37,9 +41,10 @@ type imported struct {
 	source   string
 	pair     [2]UID // of a direct conversation, sorted; else zero
 	done     bool
-	messages uint64
-	mark     string        // of the last message
+	messages uint64        // that it has got while it was hidden
+	mark     string        // of the last one that was no step of an update
 	threads  []*openThread // by root
+	continued
 }
 
 func compareImported(c *imported, id ConversationID) int { return cmp.Compare(c.id, id) }
@@ -76,7 +81,7 @@ func (c RecordImport) audit(*Outcome) string {
 type BeginImport struct {
 	Source  string
 	Name    string // for administrators' lists, until it is finished. It need not be free
-	Private bool   // this cannot change any more, because search indexes rely on it
+	Private bool   // it can never become public, because search indexes rely on that
 	Pair    [2]UID // the two of a direct conversation, who alone may write in it; else zero
 }
 
@@ -134,17 +139,26 @@ func (s *State) addImported(c *imported) {
 func (s *State) forgetImport(r *room) {
 	if c := s.imported(r.thread.id); c != nil {
 		s.endImport(r, c)
+		if _, has := c.continuedRow(); has {
+			s.touchRow(continuedTable, rowKey{uint64(c.id)})
+		}
 		s.imports.conversations = without(s.imports.conversations, c.id, compareImported)
 		delete(s.imports.conversationOf, c.source)
 	}
 }
 
 func (s *State) endImport(r *room, c *imported) {
+	s.outdateUpdate(c.id, 0)
+	s.dropOpenThreads(c)
+	r.importing, c.done = false, true
+	s.touchImported(c.id)
+}
+
+func (s *State) dropOpenThreads(c *imported) {
 	for _, t := range c.threads {
 		s.touchOpenThread(t)
 	}
-	r.importing, c.done, c.threads = false, true, nil
-	s.touchImported(c.id)
+	c.threads = nil
 }
 
 var importedTable = &row.Table{

@@ -31,7 +31,19 @@ type ImportMessage struct {
 	Reactions []ImportedReaction
 	PinnedBy  UID
 	Files     FileIDs // stored ones that an operator has uploaded. Body must name them: see WithFiles
+
+	// These need level Upkeep.
+	Note string // the importer's own: see import_note.go
+	Time int64  // of a message from a backup: the cluster time from which its age counts. It must not fall within a conversation
+	Late LateImport
 }
+
+func (c *ImportMessage) hasLaterFields() bool {
+	return c.Note != "" || c.Time != 0 || c.Late.Update != 0
+}
+
+// timeAt is Message.Time if the entry has the cluster time now.
+func (c *ImportMessage) timeAt(now int64) int64 { return min(cmp.Or(c.Time, now), now) }
 
 // ImportedReaction is an emoji, and who gave it in which order.
 type ImportedReaction struct {
@@ -58,14 +70,21 @@ func ValidImportedEmoji(emoji string) bool {
 // Size is an upper bound of how many bytes the command has.
 func (c *ImportMessage) Size() int {
 	n := 100 + len(c.Mark) + len(c.Body) + len(c.Files)
-	for _, r := range c.Reactions {
+	if c.hasLaterFields() {
+		n += 150 + len(c.Note) + len(c.Late.Basis.Activity)
+	}
+	for _, r := range append(slices.Clip(c.Reactions), c.Late.Withdrawn...) {
 		n += 4 + len(r.Emoji) + 10*len(r.By)
 	}
 	return n
 }
 
 func (c ImportMessage) info() Info {
-	return Info{Kind: 77, Name: "importmessage", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
+	info := Info{Kind: 77, Name: "importmessage", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
+	if c.hasLaterFields() {
+		info.Level = Upkeep
+	}
+	return info
 }
 
 func (c ImportMessage) appendTo(b []byte) []byte {
@@ -73,20 +92,34 @@ func (c ImportMessage) appendTo(b []byte) []byte {
 	b = appendText(appendNumber(appendNumber(b, uint64(c.Author)), zigzag(c.Date)), c.Body)
 	b = appendNumber(appendFlag(appendFlag(b, c.Notice), c.Edited), c.Quote)
 	b = appendFlag(appendFlag(append(appendNumber(b, c.Root), byte(c.Placement)), c.OpensThread), c.EndsThread)
-	b = appendNumber(b, uint64(len(c.Reactions)))
-	for _, r := range c.Reactions {
+	b = appendText(appendNumber(appendImportedReactions(b, c.Reactions), uint64(c.PinnedBy)), string(c.Files))
+	if c.hasLaterFields() {
+		b = c.Late.appendTo(appendNumber(appendText(appendLater(b, 1), c.Note), zigzag(c.Time)))
+	}
+	return b
+}
+
+func appendImportedReactions(b []byte, list []ImportedReaction) []byte {
+	b = appendNumber(b, uint64(len(list)))
+	for _, r := range list {
 		b = appendReaction(b, reaction{r.Emoji, r.By})
 	}
-	return appendText(appendNumber(b, uint64(c.PinnedBy)), string(c.Files))
+	return b
 }
 
 func (ImportMessage) decode(r *reader) Command {
-	return ImportMessage{
+	c := ImportMessage{
 		Conversation: ConversationID(r.number()), Seq: r.number(), Mark: r.text(),
 		Author: UID(r.number()), Date: unzigzag(r.number()), Body: r.text(), Notice: r.flag(), Edited: r.flag(), Quote: r.number(),
 		Root: r.number(), Placement: Placement(r.byte()), OpensThread: r.flag(), EndsThread: r.flag(),
 		Reactions: importedReactions(r.reactions()), PinnedBy: UID(r.number()), Files: FileIDs(r.text()),
 	}
+	if r.later(1) != 0 {
+		if c.Note, c.Time, c.Late = r.text(), unzigzag(r.number()), r.lateImport(); !c.hasLaterFields() {
+			r.fail(errCanonical)
+		}
+	}
+	return c
 }
 
 func importedReactions(reactions []reaction) (list []ImportedReaction) {
@@ -109,6 +142,9 @@ func (s *State) ImportWaits() bool { return s.erasure.walk.began != 0 }
 // WithoutErased gives a message without what must not be stored: an erased account may have more in an export. A server asks this before
 // the message enters the log.
 func (s *State) WithoutErased(c ImportMessage) ImportMessage {
+	if c.Late.Update != 0 {
+		return s.stepWithoutErased(c)
+	}
 	if s.IsErased(c.Author) || c.Body == "" {
 		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
 	}
@@ -120,7 +156,10 @@ func (c ImportMessage) apply(s *State, x execution) {
 	switch to := s.imported(c.Conversation); {
 	case to == nil:
 		x.out.Result.Code = NoSuchRoom
-	case s.HasImported(c.Conversation, c.Seq):
+	case s.HasApplied(&c):
+	case c.Late.Update != 0:
+		code := s.takeStep(x, to, s.WithoutErased(c))
+		x.out.Result.Code, x.out.Message = code, nil
 	case to.done:
 		x.out.Result.Code = NotAllowed
 	case c.Seq != to.messages+1 || s.ImportWaits():
@@ -136,22 +175,17 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	root := lookup(to.threads, c.Root, compareOpenThread)
 	attached, refusedActivity := s.importedActivity(&c)
 	files, refusedFiles := s.filesOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
-	if code := cmp.Or(s.refuseImported(to, &c, root), refusedActivity, refusedFiles); code != OK {
+	if code := cmp.Or(s.refuseImported(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
+	s.outdateUpdate(to.id, 0)
+	x.at.Time = c.timeAt(x.at.Time)
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
 	s.post(x.at, s.roomByID(to.id), v.viewer, Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
 	msg := x.out.Message
 	to.messages, to.mark = c.Seq, strings.Clone(c.Mark)
 	s.touchImported(to.id)
-	if c.Edited || c.Body == "" && !s.IsErased(c.Author) { // the message's row has the same text, so the search index needs no log of it
-		x.out.Effects, v.thread.edited = appendEdit(x.out.Effects, x.at, msg), true
-	}
-	s.attachFiles(files, msg, x.out)
-
-	own := s.subjectIn(v, Evidence{Message: msg})
-	own.activity = attached
-	s.keepActivity(x, own)
+	s.completeImported(x, v, &c, files, attached)
 	if c.OpensThread {
 		t := &openThread{Message{Index: msg.Index, Conversation: to.id, Seq: c.Seq, Author: c.Author}, bytesOf(x.out.Activity)}
 		to.threads = append(to.threads, t)
@@ -163,17 +197,33 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	return OK
 }
 
-func (s *State) refuseImported(to *imported, c *ImportMessage, root *openThread) Code {
+// completeImported gives the message that was just written its other rows.
+func (s *State) completeImported(x execution, v view, c *ImportMessage, files []*file, attached activity) {
+	msg := x.out.Message
+	if c.Note != "" {
+		keepMessageNote(msg, msg.Index, c.Note, x.out)
+	}
+	if c.Edited || c.Body == "" && !s.IsErased(c.Author) { // the message's row has the same text, so the search index needs no log of it
+		x.out.Effects, v.thread.edited = appendEdit(x.out.Effects, x.at, msg), true
+	}
+	s.attachFiles(files, msg, x.out)
+
+	own := s.subjectIn(v, Evidence{Message: msg})
+	own.activity = attached
+	s.keepActivity(x, own)
+}
+
+func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Code {
 	direct := to.pair != [2]UID{}
 	switch reply := c.Root != 0; {
-	case len(c.Mark) > maxSource || !validText(c.Mark), !c.Placement.Known(), reply != (c.Placement != InConversation),
+	case len(c.Mark) > maxSource || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(), reply != (c.Placement != InConversation),
 		reply && (c.Quote != 0 || c.OpensThread || c.Notice), direct && c.Notice:
 		return BadImport
 	case c.Author != 0 && s.byUID(c.Author) == nil:
 		return NoSuchUser
 	case direct && !slices.Contains(to.pair[:], c.Author):
 		return NotMember
-	case reply && root == nil, c.Quote >= c.Seq:
+	case reply && !hasRoot, c.Quote >= c.Seq:
 		return NoSuchMessage
 	case c.Seq >= maxReplySeq, c.OpensThread && len(to.threads) >= maxOpenThreads:
 		return TooLarge
@@ -233,6 +283,7 @@ func bytesOf(a *StoredActivity) string {
 }
 
 // openThread is one whose replies are not all imported yet. It has what a reply would get as evidence, so that no reply waits for a read.
+// An update keeps other activities in the same way: see holdActivity.
 type openThread struct {
 	root     Message // its position, conversation, number and author
 	activity string  // as in the root's row
@@ -291,7 +342,7 @@ func (t *openThread) row() row.Row {
 func (s *State) loadOpenThread(v []row.Value) error {
 	root := Message{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int), Index: uint64(v[2].Int), Author: UID(v[3].Int)}
 	c := s.imported(root.Conversation)
-	if _, err := decodeActivity(v[4].Str); err != nil || !s.HasImported(root.Conversation, root.Seq) || c.done {
+	if _, err := decodeActivity(v[4].Str); err != nil || c == nil || root.Seq == 0 || root.Seq > s.threadOf(c.id).last {
 		return fmt.Errorf("no import of conversation %d that can have a thread at message %d", root.Conversation, root.Seq)
 	}
 	c.threads = append(c.threads, &openThread{root, strings.Clone(v[4].Str)})

@@ -23,6 +23,11 @@ type ImportSite struct {
 	MaxBody    int
 	MaxFile    int64
 	MaxMembers int64
+
+	// What an importer needs to continue conversations. A server of 0.3 tells none of it.
+	States  []ImportedState // one for each of Conversations
+	Notes   []NoteImport
+	Deleted []string // the sources of imported rooms that were deleted at level Upkeep
 }
 
 // ImportedAccount is the account that a source stands for, as it is now.
@@ -33,6 +38,11 @@ type ImportedAccount struct {
 	Role      ImportRole
 	Existing  bool // the import has not made it
 	Unclaimed bool // as in Account
+
+	Erased     bool
+	MayRematch bool   // see RematchImport
+	Former     UID    // the account that an import had made before a RematchImport …
+	FormerName string // … and its name
 }
 
 // ImportedConversation says how far the import of a conversation is.
@@ -43,7 +53,26 @@ type ImportedConversation struct {
 	Done     bool
 	Messages uint64 // that were imported
 	Mark     string // of the last of them
-	Public   bool   // it was begun as a public room, and cannot become a private one
+	Public   bool   // it is a public room, or was begun as one
+}
+
+// ImportedState is an imported conversation as it is now.
+type ImportedState struct {
+	Total    uint64 // imported messages, with the late ones …
+	Expired  uint64 // … and how many of them retention has erased
+	Newest   int64  // the latest date among the messages that updates have brought
+	Used     bool   // it has messages or notices that are not imported
+	Pair     [2]UID // as in BeginImport
+	Topic    string
+	Archived bool
+	Members  []ImportedMember
+}
+
+// ImportedMember is a member of an imported room.
+type ImportedMember struct {
+	UID   UID
+	Owner bool
+	Added bool // it has joined here, or was invited here
 }
 
 // ImportSite describes the cluster.
@@ -54,12 +83,24 @@ func (s *State) ImportSite() ImportSite {
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(), MaxMembers: s.limit(limitMembers),
 	}
 	for _, known := range s.imports.accounts {
-		a := s.byUID(known.uid)
-		site.Accounts = append(site.Accounts, ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a)})
+		a, former := s.byUID(known.uid), &account{}
+		if made := s.byUID(UID(known.entry)); made != nil && made != a {
+			former = made
+		}
+		site.Accounts = append(site.Accounts, ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a),
+			s.IsErased(a.uid), s.mayRematch(known), former.uid, former.name})
+	}
+	for _, n := range s.imports.notes {
+		if source, deleted := strings.CutPrefix(n.Key, deletedRoomNote); deleted {
+			site.Deleted = append(site.Deleted, source)
+		} else {
+			site.Notes = append(site.Notes, n.NoteImport)
+		}
 	}
 	for _, c := range s.imports.conversations {
 		r := s.roomByID(c.id) // nil if it has become a direct conversation
 		site.Conversations = append(site.Conversations, ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
+		site.States = append(site.States, s.importedState(c))
 	}
 	for _, r := range s.rooms.live {
 		if r.isGroup() {
@@ -72,6 +113,41 @@ func (s *State) ImportSite() ImportSite {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
 	return site
+}
+
+func (s *State) importedState(c *imported) ImportedState {
+	t := s.threadOf(c.id)
+	state := ImportedState{Total: c.total(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest, Used: t.last > c.total(), Pair: c.pair}
+	if r := s.roomByID(c.id); r != nil {
+		state.Topic, state.Archived = r.topic, r.archived
+		for _, m := range r.members {
+			state.Members = append(state.Members, ImportedMember{m.account.uid, m.owner, m.by != 0})
+		}
+	}
+	return state
+}
+
+// ImportedNames gives the names of the living accounts and the public rooms that were imported under some ids. An id is the second part
+// of a source such as "workspace/id". The first import of an id counts.
+func (s *State) ImportedNames(ids map[string]bool) map[string]string {
+	names := map[string]string{}
+	add := func(source, name string) {
+		_, id, _ := strings.Cut(source, "/")
+		if id, _, _ = strings.Cut(id, "/"); ids[id] && names[id] == "" {
+			names[id] = name
+		}
+	}
+	for _, known := range s.imports.accounts {
+		if a := s.byUID(known.uid); a.ended == 0 {
+			add(known.source, a.name)
+		}
+	}
+	for _, c := range s.imports.conversations {
+		if r := s.roomByID(c.id); r != nil && !r.private && !r.archived {
+			add(c.source, r.name)
+		}
+	}
+	return names
 }
 
 func (r *room) memberUIDs() (list []UID) {

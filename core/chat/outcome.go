@@ -29,7 +29,7 @@ type Outcome struct {
 	RetentionChanged bool
 	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
 
-	Joined []UID // those who have the conversation from now on (FinishImport) or other guests in it (ChangeRoom), without an event
+	Joined []UID // those who have the conversation from now on or changed (imports), or other guests in it (ChangeRoom), without an event
 
 	said Message // what Message or Edited points at
 }

@@ -126,7 +126,7 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 		index = n(2)
 	case replyTable:
 		index = n(3)
-	case editTable, editedTable, removalTable, activityTable, activityKeyTable, pinTable:
+	case editTable, editedTable, removalTable, activityTable, activityKeyTable, pinTable, messageNoteTable:
 		seq = n(1)
 	case runTable:
 		seq = n(2)

@@ -39,6 +39,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	}
 	if x.out.Result.Conversation = c.Room; !r.isDeleted() {
 		x.out.Name, x.out.Result.Discarded = r.name, r.thread.kept()
+		s.rememberDeleted(x.at, r)
 		s.deleteRoom(x.at, r, x.out)
 	}
 }

@@ -34,18 +34,23 @@ func (s *State) refuseRoomSend(r *room, from *account, c *Send) Code {
 	return OK
 }
 
-// post makes msg the room's next message, and tells the members.
-func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome) {
-	t := &r.thread
+// write makes msg the next message of a conversation.
+func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out *Outcome) {
 	t.last++
 	s.chained = appendLink(s.chained[:0], t.chain, t.last, from.uid, msg.Body)
 	t.chain = checksum.Of(s.chained).Bytes()
 	s.place(t, at.Index, out)
-	s.touchRoom(r)
 	msg.Index, msg.Time, msg.Date, msg.Program = at.Index, at.Time, at.Date, from.program
 	msg.Conversation, msg.Seq, msg.Author, msg.Chain = t.id, t.last, from.uid, t.chain
 	out.said, out.Message = msg, &out.said
 	out.Effects = append(out.Effects, s.insertMessage(out.Message))
+}
+
+// post makes msg the room's next message, and tells the members.
+func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome) {
+	t := &r.thread
+	s.write(at, t, from, msg, out)
+	s.touchRoom(r)
 	out.Result = Result{Conversation: t.id, Seq: t.last, Date: at.Date, Chain: t.chain, Sent: true}
 	if m := r.member(from); m != nil { // an administrator need not be one
 		m.wrote(t.last)

@@ -33,7 +33,10 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 	case Post:
 		return Said{dev, Send{Body: c.Body}, time, c.Date}, true
 	case ImportMessage:
-		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, time, c.Date}, true
+		if c.Late.Update != 0 { // it has no numbers, only ordinals
+			return Said{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
+		}
+		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date}, true
 	}
 	return Said{}, false
 }

@@ -32,7 +32,8 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	for _, c := range g.s.imports.conversations {
 		g.operated(FinishImport{Conversation: c.id, Name: "#old", Archived: true}, OK)
 	}
-	if g.s.LastErasure() == 0 { // Sound then begins a walk for imported edits, which it cannot tell from others
+	g.operated(UpdateImport{End: max(g.s.imports.update.since, 1)}, OK) // Sound ends it
+	if g.s.LastErasure() == 0 {                                         // Sound then begins a walk for imported edits, which it cannot tell from others
 		but = append(but, erasureTable)
 	}
 	whole, lost := g.salvaged(g.damaged(0))

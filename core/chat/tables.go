@@ -28,6 +28,7 @@ var tables = []*table{
 	choiceState, roomOptionState, quietDaysState, teamNameState,
 	calendarState,
 	backupRecipientState,
+	continuedState, updateState, importNoteState, messageNoteState,
 }
 
 // Tables lists the row kinds of the chat.

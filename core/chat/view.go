@@ -189,8 +189,17 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 
 // ListRooms gives a page of the rooms that an account may read and that are not archived, by name.
 func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
-	a := s.byUID(uid)
-	for _, r := range following(s.rooms.live, fold(after), compareRoomKey) {
+	return s.listRooms(s.byUID(uid), following(s.rooms.live, fold(after), compareRoomKey), limit)
+}
+
+// ListArchivedRooms is ListRooms for the archived ones, by id.
+func (s *State) ListArchivedRooms(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
+	rooms := slices.Clone(following(s.rooms.all, after, compareRoomID))
+	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool { return !r.archived || r.isDeleted() }), limit)
+}
+
+func (s *State) listRooms(a *account, rooms []*room, limit int) (list []Summary, more bool) {
+	for _, r := range rooms {
 		if !r.readableBy(a) || r.isGroup() {
 			continue
 		}

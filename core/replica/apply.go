@@ -88,7 +88,7 @@ func (m *Machine) internalApplied(cmd chat.Command, out *Output) {
 	case chat.Post:
 		m.relays.postApplied(m, &c, out)
 	case chat.ImportMessage:
-		m.relays.importApplied(m, out)
+		m.relays.importApplied(m, &c, out)
 	case chat.LoseFiles:
 		if len(m.outcome.Files) > 0 {
 			m.noteAdministered("the leader", chat.Audit(cmd, &m.outcome), out)

@@ -83,6 +83,9 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 				stopped[w.call.Device] = true
 			}
 		}
+		if w.changes() != 0 && m.relays.updating(m, w.evidence.Message.Conversation) {
+			stopped[w.call.Device] = true
+		}
 		if message := w.changes(); message != 0 && !stopped[w.call.Device] {
 			if changing == nil {
 				changing = m.door.changing()

@@ -25,11 +25,13 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	if !m.relays.takesRelay(m, a) {
 		return
 	}
-	size := 0
+	size, level := 0, chat.Teams
 	for i := range q.List {
-		size += q.List[i].Size()
+		size, level = size+q.List[i].Size(), max(level, chat.LevelOf(q.List[i]))
 	}
 	switch list := notImported(m, q.List); {
+	case level > m.chat.Level():
+		m.refuseBelow(level, a.call, a.out)
 	case len(q.List) > MaxImportMessages || size > chat.MaxCommand:
 		m.rejectQuery(a.call, chat.TooLarge, a.out)
 	case len(list) == 0:
@@ -44,14 +46,14 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 
 // notImported gives a list from its first message on that is not applied.
 func notImported(m *Machine, list []chat.ImportMessage) []chat.ImportMessage {
-	for len(list) > 0 && m.chat.HasImported(list[0].Conversation, list[0].Seq) {
+	for len(list) > 0 && m.chat.HasApplied(&list[0]) {
 		list = list[1:]
 	}
 	return list
 }
 
 // importApplied answers those whose last message was just applied, or whose next one was refused.
-func (rs *relays) importApplied(m *Machine, out *Output) {
+func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Output) {
 	result := m.outcome.Result
 	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		if w.Post != nil {
@@ -62,7 +64,6 @@ func (rs *relays) importApplied(m *Machine, out *Output) {
 		}
 		r.Pos = m.pos(m.applied)
 		r.setResult(result)
-		next := &w.Messages[0]
-		return r, next.Conversation == result.Conversation && next.Seq == result.Seq && !m.chat.ImportWaits()
+		return r, nameOfImported(&w.Messages[0]) == nameOfImported(applied) && result.Code != chat.OK && !m.chat.ImportWaits()
 	})
 }

@@ -34,8 +34,9 @@ type relayWaiter struct {
 }
 
 type proposedRelay struct {
-	name  relayName
-	index raft.Index // of its last entry
+	name    relayName
+	index   raft.Index            // of its last entry
+	updates []chat.ConversationID // for which it has steps of an update
 }
 
 // relayName is the same for all copies of a Relay.
@@ -44,14 +45,32 @@ type relayName struct {
 	key          chat.PostKey
 	conversation chat.ConversationID // of its last message
 	seq          uint64
+	update, step uint64
 }
 
 func (r *Relay) name() relayName {
 	if r.Post != nil {
 		return relayName{hash: r.Post.Hash, key: r.Post.Key}
 	}
-	last := &r.Messages[len(r.Messages)-1]
-	return relayName{conversation: last.Conversation, seq: last.Seq}
+	return nameOfImported(&r.Messages[len(r.Messages)-1])
+}
+
+func nameOfImported(c *chat.ImportMessage) relayName {
+	return relayName{conversation: c.Conversation, seq: c.Seq, update: c.Late.Update, step: c.Late.Step}
+}
+
+func (r *Relay) updates() (list []chat.ConversationID) {
+	for i := range r.Messages {
+		if c := &r.Messages[i]; c.Late.Update != 0 && !slices.Contains(list, c.Conversation) {
+			list = append(list, c.Conversation)
+		}
+	}
+	return list
+}
+
+// updating says that entries which are not applied yet may change any activity in a conversation: see evidence.go.
+func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
+	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.index > m.applied && slices.Contains(p.updates, id) })
 }
 
 const (
@@ -128,7 +147,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 		return
 	}
 	if m.stepRaft(m.now, raft.Propose{Data: data}, out); m.rout.Proposed.Refused == raft.NotRefused {
-		rs.proposed = append(rs.proposed, proposedRelay{r.name(), m.raft.Status().Last.Index})
+		rs.proposed = append(rs.proposed, proposedRelay{r.name(), m.raft.Status().Last.Index, r.updates()})
 	}
 }
 

@@ -20,13 +20,14 @@ type (
 	ListRooms struct {
 		After string
 		Limit int
+
+		Archived bool // the archived ones instead, by id. After is then a chat.Summary.FullName
 	}
 	// ListMembers asks for a room and all its members, by name.
 	ListMembers struct{ Room chat.Where }
 )
 
 func (ListConversations) level() uint8 { return chat.Rooms }
-func (ListRooms) level() uint8         { return chat.Rooms }
 func (ListMembers) level() uint8       { return chat.Rooms }
 
 func (ListConversations) price(*Machine) (messages, bytes int) { return 0, longestListing }
@@ -43,7 +44,19 @@ func (q ListConversations) answer(m *Machine, a asking) {
 	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
+func (q ListRooms) level() uint8 {
+	if q.Archived {
+		return chat.Upkeep
+	}
+	return chat.Rooms
+}
+
 func (q ListRooms) answer(m *Machine, a asking) {
+	if q.Archived {
+		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID, clampPage(q.Limit, maxListing, maxListing))
+		m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
+		return
+	}
 	list, more := m.chat.ListRooms(a.uid, q.After, clampPage(q.Limit, maxListing, maxListing))
 	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }

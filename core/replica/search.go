@@ -118,7 +118,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	case q.In == "" && m.chat.IsGuest(uid):
 		match.Spans = m.chat.Spans(uid)
 	case q.In == "":
-		match.Account, match.Spans, match.Hidden = uid, m.chat.PrivateRooms(uid), m.chat.HiddenRooms()
+		match.Account, match.Spans, match.Hidden = uid, m.chat.PrivateRooms(uid), m.chat.HiddenFrom(uid)
 	case code == chat.OK:
 		match.Spans = []chat.Span{{Conversation: in.ID, First: in.First}}
 	case code != chat.NoSuchMessage: // else the two have said nothing yet

@@ -145,7 +145,7 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 		return operation{kind: send, number: c.answer.Seq, messages: notice, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomInvite, lin.RoomRemove, lin.RoomLeave):
 		return operation{kind: send, number: c.answer.Last, messages: notice, unanswered: c.unknown()}, c.unknown() || c.answer.Last != 0
-	case c.inRoom(lin.RoomEdit, lin.RoomUnsend, lin.RoomRemoveMessage):
+	case c.inRoom(lin.RoomEdit, lin.RoomUnsend, lin.RoomRemoveMessage), c.isAdmin(lin.AdminImportEdit):
 		return operation{kind: edit, number: c.Seq, messages: text}, true
 	case c.isPage():
 		return v.page(c), !c.isDeniedPage()
@@ -153,6 +153,8 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 		return operation{kind: read, number: c.answer.Last, filtered: true}, true
 	case c.isAdmin(lin.AdminImportMessage, lin.AdminImportNotice) && c.Seq == uint64(len(v.imported[c.Room]))+1:
 		v.imported[c.Room] = append(v.imported[c.Room], message{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""})
+	case c.isAdmin(lin.AdminImportLate):
+		return operation{kind: send, number: c.Seq, messages: []message{{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""}}}, true
 	case c.finishesImport() && !v.finished[c.Room]: // all its messages appear at once
 		messages := v.imported[c.Room]
 		v.finished[c.Room] = true

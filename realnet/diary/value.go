@@ -67,6 +67,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.SetRole]():              {2, 2, 2, 2},
 	reflect.TypeFor[chat.CreateInvite]():         {4, 4, 4, 4},
 	reflect.TypeFor[chat.DeleteAccount]():        {0, 0, 0, 0},
+	reflect.TypeFor[chat.ImportMessage]():        {16, 16, 16, 16, 16},
+	reflect.TypeFor[replica.ListRooms]():         {2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.ByOperator]():           {2, 2, 2, 2},
 	reflect.TypeFor[chat.Summary]():              {15, 15, 15, 15, 20},
 	reflect.TypeFor[replica.Note]():              {6, 6, 6, 6, 6},

@@ -2,15 +2,44 @@ package slack
 
 import (
 	"cmp"
+	"math"
+	"strconv"
 	"strings"
 )
 
-// dots stand for the colour of an attachment's bar, where that says how things are. Other colours are mostly a sender's brand.
-var dots = map[string]string{"good": "🟢", "warning": "🟡", "danger": "🔴"}
+var namedDots = map[string]string{"good": "🟢", "green": "🟢", "warning": "🟡", "yellow": "🟡", "orange": "🟡", "danger": "🔴", "red": "🔴"}
+
+// dotOf stands for the colour of an attachment's bar, if it is one of a traffic light. Other colours are mostly a sender's brand.
+func dotOf(colour string) string {
+	colour = strings.ToLower(strings.TrimSpace(colour))
+	hex := strings.TrimPrefix(colour, "#")
+	if len(hex) == 3 {
+		hex = string([]byte{hex[0], hex[0], hex[1], hex[1], hex[2], hex[2]})
+	}
+	rgb, err := strconv.ParseUint(hex[:min(len(hex), 6)], 16, 24)
+	if err != nil || len(hex) != 6 && len(hex) != 8 {
+		return namedDots[colour]
+	}
+	r, g, b := float64(rgb>>16), float64(rgb>>8&0xff), float64(rgb&0xff)
+	switch hue := math.Atan2(math.Sqrt(3)*(g-b), 2*r-g-b) * 180 / math.Pi; {
+	case max(r, g, b)-min(r, g, b) < 48, hue < -25, hue > 170: // grey, purple or blue
+		return ""
+	case hue < 20:
+		return namedDots["red"]
+	case hue < 70:
+		return namedDots["yellow"]
+	}
+	return namedDots["green"]
+}
+
+// isMessage says that an attachment is a forwarded message, or the quote below a link to one. The link dies with the workspace.
+func isMessage(a node) bool {
+	return a.flag("is_share") || a.flag("is_msg_unfurl") || a.flag("is_reply_unfurl") || strings.Contains(a.text("from_url"), ".slack.com/archives/")
+}
 
 // isPreview says whether Slack has added an attachment for a link in the text. A forwarded message is no preview.
 func isPreview(a node, text string) bool {
-	if a.flag("is_share") {
+	if isMessage(a) {
 		return false
 	}
 	title := a.text("title_link")
@@ -32,10 +61,12 @@ func (n Names) attachment(a node) string {
 			body = ""
 		}
 	}
-	if a.flag("is_share") {
+	if isMessage(a) {
 		return lines(pretext, quote(lines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
 	}
-	if dot := dots[a.text("color")]; dot != "" && body != "" {
+	if dot := dotOf(a.text("color")); dot != "" && body == "" {
+		body = dot // the text stands beside the attachment
+	} else if dot != "" {
 		separator := " "
 		if beginsBlock(body) {
 			separator = "\n"

@@ -2,6 +2,7 @@ package slack
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 )
 
@@ -22,10 +23,15 @@ func (n Names) block(b node, depth int) string {
 	}
 	switch b.text("type") {
 	case "mrkdwn":
+		if b.flag("verbatim") { // only what is in angle brackets mentions
+			return n.mrkdwn(withoutMentions(b.text("text"), "<|"))
+		}
 		return n.mrkdwn(b.text("text"))
 	case "plain_text":
-		return unescape(b.text("text"))
-	case "markdown", "raw_text":
+		return withoutMentions(unescape(b.text("text")), "")
+	case "raw_text":
+		return withoutMentions(b.text("text"), "")
+	case "markdown":
 		return b.text("text")
 	case "raw_number":
 		return cmp.Or(b.text("text"), b.text("value"))
@@ -38,9 +44,9 @@ func (n Names) block(b node, depth int) string {
 	case "actions":
 		return n.actions(b.list("elements"))
 	case "image":
-		return n.link(cmp.Or(b.text("title"), b.text("alt_text")), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
+		return n.link(captionOf(b), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
 	case "video":
-		return lines(n.link(cmp.Or(b.text("title"), b.text("alt_text")), cmp.Or(b.text("title_url"), b.text("video_url"))),
+		return lines(n.link(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
 			n.block(b.child("description"), depth+1))
 	case "table", "data_table":
 		return n.table(b, depth)
@@ -53,6 +59,26 @@ func (n Names) block(b node, depth int) string {
 		parts = append(parts, n.blocks(b.list(key), depth))
 	}
 	return lines(append(parts, n.actions(b.list("actions")))...)
+}
+
+func captionOf(b node) string {
+	return withoutMentions(cmp.Or(b.text("title"), b.text("alt_text")), "")
+}
+
+var addressOrAt = regexp.MustCompile(`\bhttps?://[\w./:%?=&#+~@-]+|@[\w.-]`)
+
+// withoutMentions is for text in which Slack mentions nobody. An @ that would begin a name becomes a wide one, as in the names of files,
+// unless it follows one of the characters in keptAfter.
+func withoutMentions(text, keptAfter string) string {
+	var out strings.Builder
+	done := 0
+	for _, match := range addressOrAt.FindAllStringIndex(text, -1) {
+		if at, before := match[0], lastRune(text[:match[0]]); text[at] == '@' && !isAlphanumeric(before) && !strings.ContainsRune(keptAfter, before) {
+			out.WriteString(text[done:at] + "＠")
+			done = at + 1
+		}
+	}
+	return out.String() + text[done:]
 }
 
 // context is a line of small print. Its pictures are icons.
@@ -72,7 +98,7 @@ func (n Names) actions(elements []node) string {
 	for _, e := range elements {
 		for _, choice := range append(e.list("options"), e) {
 			if url := choice.text("url"); url != "" {
-				links = append(links, n.link(choice.text("text"), url))
+				links = append(links, n.link(withoutMentions(choice.text("text"), ""), url))
 			}
 		}
 	}
@@ -81,7 +107,7 @@ func (n Names) actions(elements []node) string {
 
 // table writes a line for each row. A code block could align the columns, but would show no links and no mentions.
 func (n Names) table(t node, depth int) string {
-	out := []string{bold(unescape(t.text("caption")))}
+	out := []string{bold(withoutMentions(unescape(t.text("caption")), ""))}
 	rows, _ := t["rows"].([]any)
 	for _, row := range rows {
 		cells := n.each(nodes(row), depth)

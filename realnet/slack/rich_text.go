@@ -64,7 +64,11 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 	var out strings.Builder
 	if len(styles) == 0 {
 		for _, r := range runs {
-			out.WriteString(run(r))
+			text := run(r)
+			if r.text("type") == "text" && !r.child("style").flag("code") { // mentions are runs of their own
+				text = withoutMentions(text, "")
+			}
+			out.WriteString(text)
 		}
 		return out.String()
 	}

@@ -5,8 +5,10 @@
 package slack
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
+	"unicode/utf8"
 )
 
 // Content is what a message says. Embed it in the struct into which a message or a webhook's payload is decoded.
@@ -21,6 +23,10 @@ type String string
 
 // UnmarshalJSON takes every JSON value.
 func (s *String) UnmarshalJSON(data []byte) error {
+	if n := len(data); n >= 2 && data[0] == '"' && bytes.IndexByte(data, '\\') < 0 && utf8.Valid(data) { // most texts, and much faster
+		*s = String(data[1 : n-1])
+		return nil
+	}
 	if *s = ""; len(data) > 0 && data[0] == '"' {
 		return json.Unmarshal(data, (*string)(s))
 	}

@@ -4,6 +4,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,10 @@ import (
 	"net/url"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
 
 	"parley/core/chat"
 	"parley/realnet/slack"
@@ -28,15 +33,46 @@ type payload struct {
 }
 
 // readPayload gives the text of a request, and the conversation that it names, if any. Only a bot's post goes there.
-func readPayload(contentType string, body []byte) (to, text string, err error) {
-	p, ok := decodeJSON(body)
+func readPayload(contentType string, body []byte, names slack.Names) (to, text string, err error) {
+	p, ok := decodeJSON(toUTF8(contentType, body))
+	if !ok { // the charset may be wrong, too
+		p, ok = decodeJSON(body)
+	}
 	if !ok {
 		p, ok = decodeForm(contentType, body)
 	}
 	if !ok {
 		return "", "", errInvalidPayload
 	}
-	return conversationOf(string(p.Channel)), p.Text(slack.Names{}, true), nil
+	channel := string(p.Channel)
+	if names.Channel != nil && names.Channel(channel) != "" {
+		channel = names.Channel(channel)
+	} else if names.User != nil && names.User(channel) != "" {
+		channel = "@" + names.User(channel)
+	}
+	return conversationOf(channel), p.Text(names, true), nil
+}
+
+// toUTF8 reads the charset that a content type declares. Without one, what is not UTF-8 is taken for Windows-1252, as PowerShell 5 sends it.
+// Some libraries declare Latin-1 whatever they send, so valid UTF-8 counts before that, and UTF-16's byte-order mark before all.
+func toUTF8(contentType string, data []byte) []byte {
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	if marked := withoutByteOrderMark(data); !bytes.Equal(marked, data) {
+		return marked
+	}
+	_, parameters, _ := mime.ParseMediaType(contentType)
+	charset, err := htmlindex.Get(parameters["charset"])
+	if err != nil {
+		charset = charmap.Windows1252
+	}
+	hasUTF8 := bytes.ContainsFunc(data, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }) // it may be cut within a character
+	if charset == charmap.Windows1252 && (utf8.Valid(data) || err != nil && hasUTF8) {
+		return data
+	}
+	if decoded, err := charset.NewDecoder().Bytes(data); err == nil {
+		return decoded
+	}
+	return data
 }
 
 // conversationOf reads a channel as Slack and Mattermost do: @ada is a person, and both #ops and ops are a room.
@@ -97,7 +133,7 @@ func decodeForm(contentType string, body []byte) (payload, bool) {
 		return payload{}, false
 	}
 	if typed, ok := bytes.CutPrefix(body, []byte("payload=")); ok { // curl -d does not encode it, so + and & stand for themselves
-		if p, ok := decodeJSON(typed); ok && bytes.Contains(typed, []byte(`"`)) {
+		if p, ok := decodeJSON(toUTF8(contentType, typed)); ok && bytes.Contains(typed, []byte(`"`)) {
 			return p, true
 		}
 	}
@@ -114,6 +150,9 @@ func formValues(contentType string, body []byte) url.Values {
 	kind, parameters, _ := mime.ParseMediaType(contentType)
 	if kind != "multipart/form-data" {
 		values, _ := url.ParseQuery(strings.ReplaceAll(string(body), ";", "%3B")) // Go refuses the semicolons that others leave as they are
+		for _, list := range values {
+			list[0] = string(toUTF8(contentType, []byte(list[0])))
+		}
 		return values
 	}
 	values, parts := url.Values{}, multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
@@ -124,7 +163,7 @@ func formValues(contentType string, body []byte) url.Values {
 		}
 		var value bytes.Buffer
 		if _, err := value.ReadFrom(part); err == nil && (part.FileName() == "" || part.FormName() == "payload") {
-			values.Add(part.FormName(), value.String())
+			values.Add(part.FormName(), string(toUTF8(cmp.Or(part.Header.Get("Content-Type"), contentType), value.Bytes())))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
+	"parley/realnet/slack"
 )
 
 const (
@@ -26,13 +27,24 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 	{"Gitea", asJSON, `{"channel": "#dev", "text": "[<https://g.example/r|ada/r>] 1 new commit", "unfurl_links": 0, "link_names": 0, "attachments": null}`,
 		"#dev", "[[ada/r](https://g.example/r)] 1 new commit"},
 	{"Uptime Kuma", asJSON, `{"text": "Down", "attachments": [{"color": "#e01e5a", "blocks": [{"type": "header", "text": {"type": "plain_text", "text": "Alert"}}]}]}`,
-		"", "Down\n*Alert*"},
+		"", "Down\n🔴 *Alert*"},
 	{"apprise", asJSON, `{"text": "Title\r\nbody", "icon_url": null, "username": "Apprise", "channel": "STO\u0308RUNG"}`, "#STöRUNG", "Title\nbody"},
 	{"a bot", "", `{"text": "a", "channel": " @ada "}`, "ada", "a"},
 	{"a byte-order mark", asJSON, "\ufeff{\r\n\"text\": \"ä\"\r\n}\r\n", "", "ä"},
 	{"PowerShell", asJSON, "\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "", "a"},
 	{"a shell script", asJSON, "{\n\"text\": \"a\\\\\\\"\r\n\tb\"}", "", "a\\\"\n\tb"},
 	{"odd types", asJSON, `{"text": 5, "channel": {}, "username": [], "blocks": null}`, "", "5"},
+	{"Latin-1", asJSON + "; charset=ISO-8859-1", "{\"text\": \"T\xfcr\"}", "", "Tür"},
+	{"PowerShell 5", asJSON, "{\"text\": \"T\xfcr\"}", "", "Tür"},
+	{"UTF-8 that is called Latin-1", "text/plain; charset=ISO-8859-1", `{"text": "Tür"}`, "", "Tür"},
+	{"Shift JIS", asJSON + "; charset=shift_jis", "{\"text\": \"\x95\x5c\"}", "", "表"},
+	{"a form in Cyrillic", asForm + "; charset=windows-1251", "text=%E4%E0", "", "да"},
+	{"imported ids", asJSON, `{"channel": "C1", "text": "<@U1> <@U1|old> <@U2> <#C1> <@C1>"}`, "#ops", "@ada @ada @U2 #ops @C1"},
+	{"colours", asJSON, `{"attachments": [{"color": "#36a64f", "text": "a"}, {"color": "F00", "text": "b"}, {"color": "#ECB22E"}, {"color": "#439FE0", "text": "c"}]}`,
+		"", "🟢 a\n🔴 b\n🟡\nc"},
+	{"plain text", asJSON, `{"blocks": [{"type": "plain_text", "text": "@channel a@b.example https://x.example/@c"}]}`, "", "＠channel a@b.example https://x.example/@c"},
+	{"verbatim text", asJSON, `{"blocks": [{"type": "mrkdwn", "verbatim": true, "text": "@here <@U1> <!here|@here>"}]}`, "", "＠here @ada @here"},
+	{"rich text", asJSON, `{"blocks": [{"type": "rich_text", "elements": [{"elements": [{"type": "text", "text": "@here "}, {"type": "user", "user_id": "U1"}]}]}]}`, "", "＠here @ada"},
 	{"no text", asJSON, `{"message": "a"}`, "", ""},
 	{"nothing", asJSON, "", "", "invalid"},
 	{"words", "text/plain", "Hello", "", "invalid"},
@@ -45,8 +57,9 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 
 // Each sender's way to post gives its text.
 func TestPayloadsOfSenders(t *testing.T) {
+	imported := slackIDs{map[string]bool{}, map[string]string{"U1": "ada", "C1": "#ops"}}
 	for _, p := range payloads {
-		to, text, err := readPayload(p.contentType, []byte(p.body))
+		to, text, err := readPayload(p.contentType, []byte(p.body), imported.names())
 		if err != nil {
 			text = "invalid"
 		}
@@ -62,12 +75,12 @@ func FuzzHookPayload(f *testing.F) {
 		f.Add(p.contentType, []byte(p.body))
 	}
 	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
-		to, text, err := readPayload(contentType, body)
+		to, text, err := readPayload(contentType, body, slack.Names{})
 		if !utf8.ValidString(to) || !utf8.ValidString(text) || strings.Contains(to+text, "\x00") || err != nil && to+text != "" {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
 		if len(body) > 0 && body[0] == '{' {
-			if _, marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...)); marked != text {
+			if _, marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{}); marked != text {
 				t.Errorf("%q, but %q after a byte-order mark", text, marked)
 			}
 		}

@@ -11,12 +11,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/slack"
 	"parley/realnet/trust"
 )
 
@@ -108,7 +110,17 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 			return checked
 		}
 	}
-	to, text, err := h.convert(ctx, r.Header.Get("Content-Type"), body)
+	ids := slackIDs{wanted: map[string]bool{}}
+	to, text, err := h.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
+	if err == nil && len(ids.wanted) > 0 {
+		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
+			return checked
+		}
+		if ids.known, err = h.gateway.ImportedNames(ctx, ids.wanted); err != nil {
+			return tryAgain("the server reaches no majority", 0)
+		}
+		to, text, err = h.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
+	}
 	switch {
 	case errors.Is(err, errInvalidPayload):
 		return invalidPayload
@@ -120,7 +132,28 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 	return send(replica.Post{Key: postKey(r.Header, text), To: to, Body: text})
 }
 
-func (h *handler) convert(ctx context.Context, contentType string, body []byte) (to, text string, err error) {
+// slackIDs are the ids of people and channels that a payload has, and the names under which they were imported.
+type slackIDs struct {
+	wanted map[string]bool
+	known  map[string]string
+}
+
+var slackID = regexp.MustCompile(`^[UWCG][A-Z0-9]+$`)
+
+func (ids *slackIDs) names() slack.Names {
+	find := func(id string, room bool) string {
+		if slackID.MatchString(id) {
+			ids.wanted[id] = true
+		}
+		if name, isRoom := strings.CutPrefix(ids.known[id], "#"); isRoom == room {
+			return name
+		}
+		return ""
+	}
+	return slack.Names{User: func(id string) string { return find(id, false) }, Channel: func(id string) string { return find(id, true) }}
+}
+
+func (h *handler) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to, text string, err error) {
 	if len(body) > largePayload {
 		select {
 		case h.converting <- struct{}{}:
@@ -129,7 +162,7 @@ func (h *handler) convert(ctx context.Context, contentType string, body []byte) 
 			return "", "", ctx.Err()
 		}
 	}
-	return readPayload(contentType, body)
+	return readPayload(contentType, body, names)
 }
 
 func undecided(r replica.Reply) hookAnswer {

@@ -297,11 +297,11 @@ var callRows = slices.Concat([]*callRow{
 	),
 	call(
 		func(q replica.ListRooms) *Call_ListRooms {
-			return &Call_ListRooms{&ListRooms{After: q.After, Limit: encodeLimit(q.Limit)}}
+			return &Call_ListRooms{&ListRooms{After: q.After, Limit: encodeLimit(q.Limit), Archived: q.Archived}}
 		},
 		func(w *Call) (replica.ListRooms, error) {
 			m := w.GetListRooms()
-			return replica.ListRooms{After: m.GetAfter(), Limit: limit(m.GetLimit())}, nil
+			return replica.ListRooms{After: m.GetAfter(), Limit: limit(m.GetLimit()), Archived: m.GetArchived()}, nil
 		},
 		func(q replica.ListRooms) error { return text("after", q.After) },
 	),

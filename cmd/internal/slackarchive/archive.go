@@ -34,6 +34,7 @@ type Archive struct {
 	days    map[string][]*File  // by folder
 	folders map[string][]string // the keys of days, by their lower case
 	uploads map[string]*File    // by the file's id
+	others  []*File             // that are none of these
 }
 
 // File is one file of an export.
@@ -178,6 +179,9 @@ func notZip(r io.ReaderAt, err error) error {
 	var start [4]byte
 	if n, _ := r.ReadAt(start[:], 0); string(start[:n]) == "PK\x03\x04" {
 		return fault(exportAgain, "the zip is truncated or damaged: the list of files at its end cannot be read")
+	}
+	if string(start[:]) == "SQLi" {
+		return fault("if slackdump made it, "+convertHint, "it is a database, and not a zip file")
 	}
 	return fault("give the zip that Slack made, or the folder into which it was unpacked", "it is not a zip file")
 }

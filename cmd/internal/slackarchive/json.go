@@ -212,8 +212,8 @@ func (f *File) locate(offset int64) (line, column int) {
 	}
 }
 
-// Decode fills a User, Conversation or Message. What has another type than expected is left out.
-func Decode[T User | Conversation | Message](record []byte) (*T, error) {
+// Decode fills a record. What has another type than expected is left out.
+func Decode[T User | Conversation | Message | Shared](record []byte) (*T, error) {
 	var o Object[T]
 	err := json.Unmarshal(record, &o, tolerant)
 	return &o.Is, err

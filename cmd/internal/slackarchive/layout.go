@@ -3,11 +3,18 @@ package slackarchive
 import (
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/japanese"
+	"golang.org/x/text/encoding/korean"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -26,6 +33,9 @@ const (
 
 func arrange(files []*File) (*Archive, error) {
 	sortByName(files)
+	if other := otherFormat(files); other != "" {
+		return nil, fault(convertHint, "it is in one of slackdump's own formats, and no Slack export: it has %q", other)
+	}
 	top, err := findTop(files)
 	if err != nil {
 		return nil, err
@@ -48,6 +58,22 @@ func arrange(files []*File) (*Archive, error) {
 	return a, nil
 }
 
+const convertHint = "make an export of it: slackdump convert -f export -o export.zip SOURCE"
+
+var ofSlackdump = regexp.MustCompile(`^(?:slackdump\.sqlite|.*\.json\.gz|[CDG][A-Z0-9]{8,}(?:-[\d.]+)?\.json)$`)
+
+// otherFormat names a file of slackdump's database, chunks or dump, unless there are day files.
+func otherFormat(files []*File) (name string) {
+	for _, f := range files {
+		if base := path.Base(f.Name); isDay(base) {
+			return ""
+		} else if name == "" && ofSlackdump.MatchString(base) {
+			name = f.Name
+		}
+	}
+	return name
+}
+
 // findTop gives the folder of the lists, with its slash. People who unpack an export and zip it again add a folder around it.
 func findTop(files []*File) (string, error) {
 	var tops []string
@@ -63,16 +89,19 @@ func findTop(files []*File) (string, error) {
 	}
 	switch len(tops) {
 	case 0:
-		return "", fault("an export has these two files at its top, or in one folder", "it is no Slack export: it has neither %s nor %s", Users, Channels)
+		return "", fault("an export has these two files at its top, or in one folder. If slackdump made it, "+convertHint, "it is no Slack export: it has neither %s nor %s", Users, Channels)
 	case 1:
 		return tops[0], nil
 	}
 	return "", fault("import one at a time", "it holds several exports: %q and %q", tops[0], tops[1])
 }
 
+// Slack's ids of files begin with F. Programs put them before the name, or name a folder so.
+var uploadID = regexp.MustCompile(`(?:^|/)(F[A-Z0-9]*[0-9][A-Z0-9]*|F[A-Z]{8,})(?:/[^/]+|[-_. ][^/]*|)$`)
+
 func (a *Archive) place(f *File, parts []string) {
-	switch {
-	case len(parts) == 1:
+	switch n := len(parts); {
+	case n == 1 && path.Ext(parts[0]) == ".json" && !uploadID.MatchString(parts[0]):
 		a.lists[parts[0]] = f
 	case len(parts) == 2 && isDay(parts[1]):
 		folder := norm.NFC.String(parts[0])
@@ -80,12 +109,40 @@ func (a *Archive) place(f *File, parts []string) {
 			a.folders[key] = append(a.folders[key], folder)
 		}
 		a.days[folder] = append(a.days[folder], f)
-	case len(parts) == 3 && parts[0] == "__uploads":
-		a.uploads[parts[1]] = f
-	case len(parts) == 3 && parts[1] == "attachments":
-		id, _, _ := strings.Cut(parts[2], "-")
+	case n >= 3 && parts[n-3] == "__uploads":
+		a.addUpload(parts[n-2], f)
+	case n >= 2 && parts[n-2] == "attachments":
+		id, _, _ := strings.Cut(parts[n-1], "-")
+		a.addUpload(id, f)
+	case parts[0] == "__avatars":
+	default:
+		if id := uploadID.FindStringSubmatch(path.Join(parts...)); id != nil {
+			a.addUpload(id[1], f)
+		} else if n > 1 {
+			a.others = append(a.others, f)
+		}
+	}
+}
+
+// addUpload keeps the largest copy: a download that has failed leaves an empty one.
+func (a *Archive) addUpload(id string, f *File) {
+	if other := a.uploads[id]; other == nil || other.Size <= f.Size {
 		a.uploads[id] = f
 	}
+}
+
+// Others names the files in folders that are no day files, and have none of some ids.
+func (a *Archive) Others(ids map[string]bool) (names []string) {
+	for _, f := range a.others {
+		names = append(names, f.Name)
+	}
+	for id, f := range a.uploads {
+		if !ids[id] {
+			names = append(names, f.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func isDay(name string) bool {
@@ -106,17 +163,67 @@ func (a *Archive) Upload(id string) *File {
 }
 
 // TakeDays gives the day files in the folder with a name. It gives each folder once. Unless exact is set, it also takes a folder
-// whose name has changed on its way: in its case, or because a program read the zip's UTF-8 as code page 437.
+// whose name has changed on its way: in its case, or through a code page.
 func (a *Archive) TakeDays(name string, exact bool) []*File {
 	folders := []string{norm.NFC.String(name)}
 	if !exact {
-		garbled, _ := charmap.CodePage437.NewDecoder().String(name) // every byte is a character there
-		folders = append(append(folders, garbled), a.folders[strings.ToLower(folders[0])]...)
+		folders = append(append(folders, a.folders[strings.ToLower(folders[0])]...), recoded(folders[0])...)
 	}
 	for _, folder := range folders {
 		if days := a.days[folder]; days != nil {
 			delete(a.days, folder)
 			return days
+		}
+	}
+	return nil
+}
+
+// codePages are those in which Windows writes the names in a zip.
+var codePages = []encoding.Encoding{
+	charmap.CodePage437, charmap.CodePage850, charmap.CodePage852, charmap.CodePage866, charmap.CodePage862, charmap.Windows874,
+	charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1253, charmap.Windows1254, charmap.Windows1257,
+	japanese.ShiftJIS, simplifiedchinese.GBK, traditionalchinese.Big5, korean.EUCKR,
+}
+
+// recoded gives a name as each code page writes it, and as each would misread its UTF-8.
+func recoded(name string) (names []string) {
+	for _, page := range codePages {
+		for _, recode := range []func(string) (string, error){page.NewEncoder().String, page.NewDecoder().String} {
+			if other, err := recode(name); err == nil && other != name && !strings.Contains(other, "\ufffd") {
+				names = append(names, norm.NFC.String(other))
+			}
+		}
+	}
+	return names
+}
+
+// Ambiguous finds a garbled folder that two of these names could mean. A private channel's messages must not go to another.
+func (a *Archive) Ambiguous(names []string) error {
+	meant := map[string]string{}
+	for i := 0; i < len(names) && len(a.days) > 0; i++ {
+		for _, folder := range recoded(norm.NFC.String(names[i])) {
+			if other := meant[folder]; a.days[folder] != nil && other != "" && other != names[i] {
+				return fault(garbledHint, "the name of the folder %q is garbled: it may be %q or %q", folder, other, names[i])
+			}
+			meant[folder] = names[i]
+		}
+	}
+	return nil
+}
+
+const garbledHint = "import the zip as Slack made it, or give the folder its channel's name"
+
+// RefuseGarbled fails if day files are left whose folder's name is unreadable. Shift JIS may even have cut it in two.
+func (a *Archive) RefuseGarbled() error {
+	folders := a.Untaken()
+	for _, f := range a.others {
+		if isDay(path.Base(f.Name)) {
+			folders = append(folders, path.Dir(f.Name))
+		}
+	}
+	for _, folder := range folders {
+		if !utf8.ValidString(folder) || strings.ContainsAny(folder, "?\ufffd") {
+			return fault(garbledHint, "the name of the folder %q is garbled, and fits no conversation", folder)
 		}
 	}
 	return nil

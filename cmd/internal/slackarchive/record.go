@@ -1,9 +1,11 @@
 package slackarchive
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"parley/realnet/slack"
@@ -17,6 +19,7 @@ type User struct {
 	Team            String `json:"team_id"`
 	Name            String `json:"name"`
 	RealName        String `json:"real_name"`
+	Updated         String `json:"updated"`
 	Deleted         Flag   `json:"deleted"`
 	Bot             Flag   `json:"is_bot"`
 	Admin           Flag   `json:"is_admin"`
@@ -41,12 +44,19 @@ type User struct {
 
 // Conversation is a record of the four lists of conversations.
 type Conversation struct {
-	ID       String       `json:"id"`
-	Name     String       `json:"name"`
-	Creator  String       `json:"creator"`
-	User     String       `json:"user"` // the other one of a direct conversation, as Slack's API has it
-	Members  List[String] `json:"members"`
-	Archived Flag         `json:"is_archived"`
+	ID         String       `json:"id"`
+	Name       String       `json:"name"`
+	Creator    String       `json:"creator"`
+	User       String       `json:"user"` // the other one of a direct conversation, as Slack's API has it
+	Members    List[String] `json:"members"`
+	Archived   Flag         `json:"is_archived"`
+	General    Flag         `json:"is_general"`
+	Properties Object[struct {
+		Canvas Object[struct {
+			File  String `json:"file_id"`
+			Empty Flag   `json:"is_empty"`
+		}] `json:"canvas"`
+	}] `json:"properties"`
 	// Other programs than Slack put all kinds into channels.json.
 	Private  Flag  `json:"is_private"`
 	Direct   Flag  `json:"is_im"`
@@ -83,18 +93,22 @@ func (t *Topic) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 // Message is a record of a day file.
 type Message struct {
 	slack.Content
-	Subtype     String       `json:"subtype"`
-	TS          String       `json:"ts"`
-	ThreadTS    String       `json:"thread_ts"`
-	Broadcast   Flag         `json:"reply_broadcast"`
-	User        String       `json:"user"`
-	UserProfile Object[User] `json:"user_profile"`
-	BotID       String       `json:"bot_id"`
-	Username    String       `json:"username"`
+	Subtype     String         `json:"subtype"`
+	TS          String         `json:"ts"`
+	ThreadTS    String         `json:"thread_ts"`
+	Broadcast   Flag           `json:"reply_broadcast"`
+	User        String         `json:"user"`
+	UserProfile jsontext.Value `json:"user_profile"` // see Profile
+	BotID       String         `json:"bot_id"`
+	Username    String         `json:"username"`
 	BotProfile  Object[struct {
 		Name String `json:"name"`
 	}] `json:"bot_profile"`
-	Edited     Flag                   `json:"edited"`
+	Room Object[struct { // of a huddle or a call
+		Creator String       `json:"created_by"`
+		People  List[String] `json:"participant_history"`
+	}] `json:"room"`
+	Edited     Edit                   `json:"edited"`
 	Reactions  List[Object[Reaction]] `json:"reactions"`
 	Files      List[Object[Shared]]   `json:"files"`
 	File       Object[Shared]         `json:"file"` // before 2018
@@ -113,6 +127,48 @@ type Message struct {
 		Deleted Flag   `json:"deleted"`
 		Quote   String `json:"quote"`
 	}] `json:"parley"`
+}
+
+// Edit is a Flag that may tell a time.
+type Edit struct {
+	Is   Flag
+	Time int64 // see String.Time
+}
+
+// UnmarshalJSONFrom takes all types.
+func (e *Edit) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if d.PeekKind() != '{' {
+		return e.Is.UnmarshalJSONFrom(d)
+	}
+	var fields map[string]String
+	err := json.UnmarshalDecode(d, &fields)
+	*e = Edit{len(fields) > 0, fields["ts"].Time()}
+	return err
+}
+
+// Profile decodes the author's profile. Nearly every message has one, and it is needed only for those whom users.json lacks.
+func (m *Message) Profile() *User {
+	profile, _ := Decode[User](m.UserProfile) // without one it is empty
+	return profile
+}
+
+// ForwardedFiles lists the files of the messages that this one forwards.
+func (m *Message) ForwardedFiles() (files []*Shared) {
+	if !bytes.Contains(m.Attachments, []byte(`"files"`)) {
+		return nil
+	}
+	var attachments List[Object[struct {
+		Files List[Object[Shared]] `json:"files"`
+	}]]
+	_ = json.Unmarshal(m.Attachments, &attachments, tolerant) // it is valid, and other types are skipped
+	for _, a := range attachments {
+		for _, f := range a.Is.Files {
+			if f.Present {
+				files = append(files, &f.Is)
+			}
+		}
+	}
+	return files
 }
 
 // Reaction is one emoji on a message.

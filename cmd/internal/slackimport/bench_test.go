@@ -16,12 +16,12 @@ func BenchmarkBothPasses(b *testing.B) {
 			"blocks": [{"type": "rich_text", "block_id": "wz4", "elements": [{"type": "rich_text_section", "elements": [{"type": "text", "text": %[3]q}]}]}]}`,
 			i, 1600000000+i, text)
 	}
-	x, site := channel("ops"), newCluster(b).s.ImportSite()
+	x := channel("ops")
 	x["ops/1970-01-01.json"] = "[" + strings.Join(records, ",") + "]"
 	for b.Loop() {
 		read, err := x.read()
 		if err == nil {
-			_, err = read.DryRun(b.Context(), site, Options{})
+			_, err = read.DryRun(b.Context(), nil, Options{})
 		}
 		if err != nil {
 			b.Fatal(err)

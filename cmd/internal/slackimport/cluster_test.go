@@ -21,7 +21,8 @@ import (
 // cluster is a chat's state and its rows, without a log.
 type cluster struct {
 	t        testing.TB
-	mu       sync.Mutex
+	mu       sync.Mutex // of uploads
+	applying sync.Mutex
 	s        *chat.State
 	index    uint64
 	rows     []row.Row
@@ -33,23 +34,27 @@ type cluster struct {
 
 var errKilled = errors.New("killed")
 
-func newCluster(t testing.TB) *cluster {
+func newCluster(t testing.TB) *cluster { return newClusterAt(t, chat.NewestLevel) }
+
+func newClusterAt(t testing.TB, level uint8) *cluster {
 	settings := chat.DefaultSettings()
 	settings.MaxBody, settings.MaxFile = 200, 100
 	c := &cluster{t: t, s: chat.New(settings), index: 1, contents: map[chat.FileID]string{}, stepsLeft: -1}
-	c.apply(0, chat.Raise{Level: chat.NewestLevel})
+	c.apply(0, chat.Raise{Level: level})
 	return c
 }
 
 // apply applies a command of a device, or with 0 of the leader.
 func (c *cluster) apply(device byte, cmd chat.Command) chat.Result {
+	c.applying.Lock()
+	defer c.applying.Unlock()
 	var out chat.Outcome
 	c.index++
-	at := chat.Stamp{Index: c.index, Time: int64(c.index), Date: 1e12, Level: chat.NewestLevel}
+	at := chat.Stamp{Index: c.index, Time: int64(c.index), Date: 1e12, Level: max(c.s.Level(), chat.Teams)}
 	if device == 0 {
 		c.s.ApplyInternal(at, cmd, &out)
 	} else {
-		c.s.Apply(at, chat.DeviceID{device}, cmd, chat.Evidence{Hash: "hash"}, &out)
+		c.s.Apply(at, chat.DeviceID{device}, cmd, c.evidence(device, chat.InfoOf(cmd)), &out)
 	}
 	for _, e := range c.s.Flush(out.Effects) {
 		c.rows = slices.DeleteFunc(c.rows, func(r row.Row) bool {
@@ -60,6 +65,30 @@ func (c *cluster) apply(device byte, cmd chat.Command) chat.Result {
 		}
 	}
 	return out.Result
+}
+
+func (c *cluster) evidence(device byte, info chat.Info) chat.Evidence {
+	ev := chat.Evidence{Hash: "hash"}
+	if info.NeedsMessage {
+		id := c.s.Locate(c.s.Whoami(chat.DeviceID{device}).UID, info.In, info.Seq)
+		list, _ := c.s.ReadMessages(id, info.Seq, info.Seq, c.fetch)
+		rows, _ := c.fetch(chat.ActivityRanges(id, info.Seq, info.Seq))
+		activities, _, _ := chat.ActivitiesOf(rows)
+		ev.Message, ev.Activity = &list[0].Message, append(activities, chat.StoredActivity{})[0].Bytes
+	}
+	return ev
+}
+
+func (c *cluster) Read(_ context.Context, id chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error) {
+	c.applying.Lock()
+	defer c.applying.Unlock()
+	return chat.ReadImported(id, ordinals, func(look func(*chat.State)) error { look(c.s); return nil }, func(ranges []row.Range) (sets [][]row.Row, _ error) {
+		for i := range ranges {
+			rows, _ := c.fetch(ranges[i : i+1])
+			sets = append(sets, rows)
+		}
+		return sets, nil
+	})
 }
 
 // does applies what a person does.
@@ -77,6 +106,10 @@ func (c *cluster) step(cmd chat.Command) (chat.Result, error) {
 		return chat.Result{}, errKilled
 	}
 	c.stepsLeft--
+	cmd, err := chat.DecodeCommand(chat.EncodeCommand(cmd))
+	if err != nil || chat.LevelOf(cmd) > c.s.Level() {
+		return chat.Result{}, fmt.Errorf("no log can have %+v: %v", cmd, err)
+	}
 	did := c.apply(0, cmd)
 	if did.Code != chat.OK {
 		return did, fmt.Errorf("%+v is refused: %s", cmd, did.Code)
@@ -163,10 +196,10 @@ func (c *cluster) shown() string {
 		line(fmt.Sprint(cmp.Or(in.Name, "direct"), " ", c.names(in.Members)), map[string]bool{
 			"private": in.Private && chat.IsRoom(in.Name), "archived": in.Archived, "topic " + in.Topic: in.Topic != "", fmt.Sprint("owners ", c.names(in.Owners)): in.Owners != nil,
 		})
-		if in.Last == 0 {
+		if in.Last < in.First {
 			continue
 		}
-		messages, err := c.s.ReadMessages(in.ID, 1, in.Last, c.fetch)
+		messages, err := c.s.ReadMessages(in.ID, in.First, in.Last, c.fetch)
 		if err != nil {
 			c.t.Fatal(err)
 		}

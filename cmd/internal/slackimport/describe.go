@@ -19,6 +19,7 @@ func (p *plan) describe() *Report {
 		p.describeName(t)
 		p.describeMessages(t)
 	}
+	p.describeLosses()
 	if r := &p.report; r.Read != r.Imported+r.Skipped {
 		panic(fmt.Sprintf("slackimport: %d records were read, but %d imported and %d skipped", r.Read, r.Imported, r.Skipped))
 	}
@@ -54,11 +55,17 @@ func cleanLine(text string, most int) string { return chat.CleanLine(slack.Redac
 
 func (p *plan) describeName(t *target) {
 	switch title := t.from.title(); {
+	case t.later && t.whyRoom != "" && p.updates():
+		p.report.adapt("room", "%s has some of its messages in the private room %s: %s", title, t.name, t.whyRoom)
+	case t.later && p.updates():
+		p.report.adapt("room", "%s has some of its messages in %s, which an import below feature level 8 has made", title, t.shownName())
 	case t.later:
 		p.report.adapt("room", "%s has messages that its earlier import lacks: they get a room of their own, %s", title, t.shownName())
 	case t.whyRoom != "":
 		p.report.adapt("room", "%s becomes the private room %s: %s", title, t.name, t.whyRoom)
 	case t.kind <= group:
+	case t.name != t.wanted && !strings.Contains(t.name, "-slack"):
+		p.report.adapt("room", "%s keeps its name in Parley, %s", title, t.name)
 	case t.name != t.wanted:
 		p.report.adapt("room", "%s gets a room of its own, %s: %s is another room", title, t.name, t.wanted)
 	case !strings.EqualFold(t.name[1:], t.from.wantedName()):
@@ -72,23 +79,73 @@ func (p *plan) describeName(t *target) {
 	}
 }
 
+// balance adds a target's entries to the report's.
+func (p *plan) balance(t *target) (records, standIns, lacking int) {
+	r := &p.report
+	for i := range t.entries {
+		switch e := &t.entries[i]; {
+		case e.is(isMissing):
+			if e.is(isNew | hasStandIn) {
+				standIns++
+			}
+		case e.presence == erased:
+			r.skip(erasedHere)
+		case e.presence == absent:
+			r.skip(notThere)
+			lacking++
+		case e.is(isNew):
+			records, r.Changes.Messages = records+1, r.Changes.Messages+1
+		default:
+			records, r.Already = records+1, r.Already+1
+		}
+	}
+	r.Imported += records
+	f, add := r.Files, t.tally.files
+	r.Files = Files{f.Imported + add.Imported, f.AtSlack + add.AtSlack, f.External + add.External, f.Unavailable + add.Unavailable,
+		f.Earlier + add.Earlier, f.Missing + add.Missing}
+	return records, standIns, lacking
+}
+
 func (p *plan) describeMessages(t *target) {
-	name := t.shownName()
+	name, counts := t.shownName(), &t.tally
+	records, standIns, lacking := p.balance(t)
 	p.report.Conversations = append(p.report.Conversations, Conversation{
-		ID: cleanLine(t.from.id, maxSource), Name: name, Kind: kindWords[t.kind], Archived: t.archived, Records: t.records, Messages: int(t.messages),
+		ID: cleanLine(t.from.id, maxSource), Name: name, Kind: kindWords[t.kind], Archived: t.archived, Records: records, Messages: counts.messages,
 	})
-	if t.split > 0 {
-		p.report.adapt("split", "%s: %s split, to fit max-body=%d and %d files a message", name, overview.Count(t.split, "message"), p.site.MaxBody, chat.MaxFiles)
+	for _, f := range counts.leftOut {
+		p.report.adapt("file", "%s: only the name of the file %q is kept: %s", name, f.name, f.failure)
 	}
-	if missing := len(t.entries) - t.records; missing > 0 {
-		p.report.adapt("thread", "%s: %s without a first message, which is shown as deleted", name, overview.Count(missing, "thread"))
+	tell := func(kind string, n int, noun, format string, args ...any) {
+		if n > 0 {
+			p.report.adapt(kind, "%s: %s %s", name, overview.Count(n, noun), fmt.Sprintf(format, args...))
+		}
 	}
-	if t.lostReactions > 0 {
-		p.report.adapt("reaction", "%s: %s left out, because the export does not say whose, or a message has more than %d",
-			name, overview.Count(t.lostReactions, "reaction"), chat.MaxImportedReactions)
+	tell("split", counts.split, "message", "split, to fit max-body=%d and %d files a message", p.site.MaxBody, chat.MaxFiles)
+	tell("thread", standIns, "thread", "without a first message, which is shown as deleted")
+	tell("thread", counts.lateRoots, "thread", "whose first message came after its replies: those stay under a deleted one")
+	tell("reaction", counts.lostReactions, "reaction", "left out, because the export does not say whose, or a message has more than %d", chat.MaxImportedReactions)
+	tell("reaction", counts.doubted, "reaction", "or pin left out, which somebody may have taken back in Parley")
+	tell("edit", counts.editedTwice, "message", "edited in both places: the text from Parley stays")
+	tell("missing", lacking, "message", "not in the cluster")
+	tell("missing", counts.files.Missing, "file", "not in the cluster")
+	tell("missing", counts.outdated, "message", "without the edits, reactions or pins of this export")
+	tell("missing", counts.otherTexts, "message", "with another text than in this export, which marks no edit")
+	if t.compared != nil {
+		tell("earlier", int(t.messages-t.now.Expired)-counts.messages-counts.lateRoots, "message", "of other exports kept, which this one lacks")
 	}
-	if t.earlier.Done && t.messages != t.earlier.Messages {
-		p.report.adapt("earlier", "%s stays as an earlier import has left it, with %s. For that time, this export has %d",
-			name, overview.Count(t.earlier.Messages, "message"), t.messages)
+}
+
+func (p *plan) describeLosses() {
+	r := &p.report
+	var changes, reactions, failed, hidden int
+	for _, t := range p.targets {
+		changes, reactions = changes+t.tally.outdated+t.tally.otherTexts, reactions+t.tally.lostReactions+t.tally.doubted
+		failed, hidden = failed+len(t.tally.leftOut), hidden+t.tally.hiddenFiles
 	}
+	lost := appendCount([]string{}, r.Reasons[notThere], "message", "")
+	lost = appendCount(lost, r.Reasons[noTS], "record", " without a date")
+	lost = appendCount(lost, changes, "changed message", "")
+	lost = appendCount(lost, r.Files.AtSlack+r.Files.Missing+failed, "file", "")
+	lost = appendCount(lost, hidden, "file", " that its free plan hides")
+	r.Lost = append(appendCount(lost, reactions, "reaction", ""), p.unread...)
 }

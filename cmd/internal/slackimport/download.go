@@ -1,6 +1,7 @@
 package slackimport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,12 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"parley/cmd/internal/slackarchive"
 	"parley/realnet/slack"
 )
 
@@ -23,6 +26,9 @@ const (
 	downloadAttempts = 4
 	downloadTime     = 15 * time.Minute
 	maxRedirects     = 5
+	longestWait      = 10 * time.Minute
+
+	canvasType = "application/vnd.slack-docs" // it comes as HTML, of another size
 )
 
 // atSlack says whether a link may be fetched.
@@ -43,6 +49,49 @@ func atSlack(link *url.URL) bool {
 type unavailable string
 
 func (u unavailable) Error() string { return string(u) }
+
+const (
+	errSignIn    unavailable = "Slack answered with its page for signing in: the export's token may have been revoked"
+	errForbidden unavailable = "Slack refuses access: the export's token may have been revoked"
+)
+
+// sampleLink keeps the first and the last few files that only Slack has.
+func (x *Export) sampleLink(shared *slackarchive.Shared) {
+	const most = 8
+	if link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link))); err == nil && atSlack(link) {
+		if x.samples = append(x.samples, &file{link: link, mediaType: string(shared.Type), size: shared.Size.Number()}); len(x.samples) > most {
+			x.samples = slices.Delete(x.samples, most/2, most/2+1)
+		}
+	}
+}
+
+// tryLinks stops before anything is changed if the token opens none of them. Files that are gone say nothing about it.
+func (r *run) tryLinks() error {
+	var refused error
+	for i := 0; r.Download != nil && i < len(r.samples); i++ {
+		switch _, err := fetch(r.ctx, r.Download, r.samples[i], io.Discard, 1<<20); {
+		case errors.Is(err, errSignIn) || errors.Is(err, errForbidden):
+			refused = err
+		case !errors.Is(err, unavailable(busy{status: http.StatusNotFound}.Error())):
+			return r.ctx.Err()
+		}
+	}
+	if refused == nil {
+		return nil
+	}
+	return refusal("make a new export, and do not revoke its token. Or leave out --download-files", "no file can be downloaded (%d tried): %v. Nothing was imported", len(r.samples), refused)
+}
+
+// retryAfter reads seconds or a date. It is negative if the header is neither.
+func retryAfter(header string) time.Duration {
+	if seconds, err := strconv.ParseUint(header, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
+		return min(time.Duration(seconds)*time.Second, longestWait)
+	}
+	if date, err := http.ParseTime(header); err == nil {
+		return min(max(time.Until(date), 0), longestWait)
+	}
+	return -1
+}
 
 // busy is an answer that asks for another attempt.
 type busy struct {
@@ -97,23 +146,23 @@ func fetch(ctx context.Context, transport http.RoundTripper, f *file, to io.Writ
 	}
 	defer answer.Body.Close()
 	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
-	isDownload := strings.HasPrefix(answer.Header.Get("Content-Disposition"), "attachment")
+	isPage := mediaType == "text/html" && !strings.HasPrefix(answer.Header.Get("Content-Disposition"), "attachment")
 	switch status := answer.StatusCode; {
 	case status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status >= 500:
-		seconds, err := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 8)
-		if err != nil {
-			return 0, busy{status, -1}
-		}
-		return 0, busy{status, time.Duration(seconds) * time.Second}
+		return 0, busy{status, retryAfter(answer.Header.Get("Retry-After"))}
+	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+		return 0, errForbidden
 	case status != http.StatusOK:
 		return 0, unavailable(busy{status: status}.Error())
-	case mediaType == "text/html" && !isDownload && f.mediaType != "text/html":
-		return 0, unavailable("Slack answered with its page for signing in: the export's token may have been revoked")
+	case isPage && f.mediaType != "text/html" && f.mediaType != canvasType:
+		return 0, errSignIn
 	}
 	size, err := io.Copy(to, io.LimitReader(answer.Body, limit+1))
 	switch {
 	case err != nil:
 		return 0, withoutLink(err, f.link)
+	case isPage && f.mediaType != canvasType && f.size > 0 && size != min(f.size, limit+1):
+		return 0, errSignIn
 	case size > limit:
 		return 0, unavailable("it is larger than max-file")
 	case size == 0:
@@ -136,6 +185,9 @@ func follow(ctx context.Context, transport http.RoundTripper, link *url.URL) (*h
 		_ = answer.Body.Close() // it says nothing
 		if link, err = link.Parse(answer.Header.Get("Location")); err != nil || !atSlack(link) {
 			return nil, unavailable("Slack redirects to another host")
+		}
+		if link.Query().Has("redir") || slices.Contains([]string{"", "/", "/signin", "/workspace-signin"}, link.Path) {
+			return nil, errSignIn
 		}
 	}
 	return nil, unavailable(fmt.Sprintf("Slack redirects more than %d times", maxRedirects))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 type transport func(*http.Request) (*http.Response, error)
@@ -73,7 +74,7 @@ func TestDownloads(t *testing.T) {
 	}
 }
 
-// While Slack is down the import stops before the message, because that could not get its file later.
+// While Slack is down the import stops before the message.
 func TestDownloadThatMayPassStopsTheImport(t *testing.T) {
 	c, x := newCluster(t), withLinks("https://files.slack.com/a")
 	answer := func(status int) Options {
@@ -94,5 +95,32 @@ func TestDownloadErrorHasNoToken(t *testing.T) {
 	_, err := follow(t.Context(), transport(func(r *http.Request) (*http.Response, error) { return nil, errors.New("get " + r.URL.String()) }), request.URL)
 	if err == nil || strings.Contains(err.Error(), "secret") {
 		t.Error(err)
+	}
+}
+
+// A revoked token stops a dry run and an import before anything is changed. The page for signing in is no HTML file.
+func TestRevokedToken(t *testing.T) {
+	c, x := newCluster(t), withLinks("https://files.slack.com/a", "https://files.slack.com/b")
+	x["ops/1970-01-01.json"] = strings.Replace(x["ops/1970-01-01.json"], `"name"`, `"mimetype":"text/html","size":9,"name"`, 1)
+	page := func(text string) Options {
+		return Options{Download: transport(func(*http.Request) (*http.Response, error) {
+			return &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"text/html"}}, Body: io.NopCloser(strings.NewReader(text))}, nil
+		})}
+	}
+	for _, run := range []way{(*Export).DryRun, (*Export).Import} {
+		read, _ := x.read()
+		if _, err := run(read, t.Context(), c, page("<html>Sign in")); err == nil || !strings.Contains(err.Error(), "revoked") || c.s.Len() > 0 {
+			t.Errorf("%v, with %d accounts", err, c.s.Len())
+		}
+	}
+	wantAll(t, c.imports(x, page("<p>a page")).Verdict()+c.shown(), "would lose 1 file.", `"[file: f1]", bytes <p>a page`)
+}
+
+// Any wait that Slack asks for is read, and capped.
+func TestRetryAfter(t *testing.T) {
+	for header, want := range map[string]time.Duration{"300": 5 * time.Minute, "99999999999999999999": longestWait, "Sun, 06 Nov 1994 08:49:37 GMT": 0, "soon": -1} {
+		if got := retryAfter(header); got != want {
+			t.Errorf("%q: %v, want %v", header, got, want)
+		}
 	}
 }

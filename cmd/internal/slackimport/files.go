@@ -23,6 +23,7 @@ import (
 // file is a file in a message.
 type file struct {
 	name, mediaType string
+	size            int64 // as the export tells it
 	in              *target
 	key             uint64 // the same in every run, so that one finds what the last has uploaded
 
@@ -33,9 +34,17 @@ type file struct {
 	atSlack bool   // it has a link that was not to be followed
 	failure string // why it cannot be imported, if the operator could do something about it
 	id      chat.FileID
+	lost    bool // the cluster has lost its bytes
+	earlier bool // an earlier run has sent its message, and nothing tells whether with this file
+	hidden  bool // by the free plan
 }
 
 func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
+
+// isDue says that it can be stored, and is not yet.
+func (f *file) isDue() bool { return f.id == 0 && f.hasSource() }
+
+func (f *file) fail(why string) { f.upload, f.link, f.atSlack, f.failure = nil, nil, false, why }
 
 // withFiles lists the files of a record. Those of other services are only links, so they join the text.
 func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*file) {
@@ -46,10 +55,11 @@ func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text s
 		f.key = binary.BigEndian.Uint64(sum[:])
 		if link := externalLink(shared); link != "" && f.upload == nil {
 			text = strings.TrimPrefix(text+"\n["+inLabel.Replace(f.name)+"]("+link+")", "\n")
-			b.report.Files.External++
 			continue
 		}
-		b.findSource(f, shared)
+		if b.findSource(f, shared); b.failures[f.key] != "" {
+			f.fail(b.failures[f.key])
+		}
 		files = append(files, f)
 	}
 	return text, files
@@ -90,14 +100,14 @@ func externalLink(shared *slackarchive.Shared) string {
 }
 
 func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
-	size := shared.Size.Number()
+	f.size, f.hidden = shared.Size.Number(), shared.Mode == "hidden_by_limit"
 	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
 	switch {
 	case f.upload != nil:
-		size = f.upload.Size
+		f.size = f.upload.Size
 	case err != nil || link.Host == "":
 		return
-	case !b.downloads:
+	case b.Download == nil:
 		f.atSlack = true
 		return
 	case !atSlack(link):
@@ -106,9 +116,9 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 	default:
 		f.link = link
 	}
-	if size > b.site.MaxFile {
-		f.failure = fmt.Sprintf("it has %s, and max-file is %s", humanize.IBytes(uint64(size)), humanize.IBytes(uint64(b.site.MaxFile)))
-	} else if size == 0 && f.upload != nil {
+	if f.size > b.site.MaxFile {
+		f.failure = fmt.Sprintf("it has %s, and max-file is %s", humanize.IBytes(uint64(f.size)), humanize.IBytes(uint64(b.site.MaxFile)))
+	} else if f.size == 0 && f.upload != nil {
 		f.failure = "it is empty"
 	}
 	if f.failure != "" {
@@ -120,6 +130,9 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
 	known := map[chat.UID]bool{}
 	return func(who *person) (bool, error) {
+		if who.erased {
+			return true, nil
+		}
 		if erased, asked := known[who.uid]; asked || o.Erased == nil || !who.made || who.role.Lives() {
 			return erased, nil
 		}
@@ -149,26 +162,50 @@ func (b *builder) dropErasedFiles(e *entry, parts []part) error {
 	return nil
 }
 
-// countFiles takes it that all will be stored. isThere says that an earlier run has sent their message.
-func (b *builder) countFiles(files []*file, isThere bool) {
-	for _, f := range files {
-		switch counts := &b.report.Files; {
-		case f.link != nil && isThere:
+// count adds a record to its target's tally. Unless the builder only checks, it takes it that all files will be stored.
+func (b *builder) count(t *target, want *converted) {
+	if len(want.parts) > 1 {
+		t.tally.split++
+	}
+	t.tally.lostReactions += want.lostReactions
+	t.tally.files.External += want.external
+	for _, f := range want.files() {
+		switch counts := &t.tally.files; {
+		case f.lost:
+			f.fail("the cluster has lost its bytes")
+			t.tally.leaveOut(f)
+		case f.isDue() && f.earlier:
 			counts.Earlier++
-		case f.hasSource():
+		case f.isDue() && b.checks:
+			counts.Missing++
+		case f.isDue() || f.id != 0:
 			counts.Imported++
 		case f.atSlack:
 			counts.AtSlack++
 		default:
-			b.leaveOut(f)
+			t.tally.leaveOut(f)
 		}
 	}
 }
 
-func (p *plan) leaveOut(f *file) {
-	if p.report.Files.Unavailable++; f.failure != "" {
-		p.report.adapt("file", "%s: only the name of the file %q is kept: %s", f.in.shownName(), f.name, f.failure)
+func (t *tally) leaveOut(f *file) {
+	if t.files.Unavailable++; f.failure != "" {
+		t.leftOut = append(t.leftOut, f)
+	} else if f.hidden {
+		t.hiddenFiles++
 	}
+}
+
+// withLines adds the lines that name files. Clients hide those of the stored ones, which must come last.
+func withLines(text string, files []*file, isStored func(*file) bool) string {
+	for _, last := range []bool{false, true} {
+		for _, f := range files {
+			if isStored(f) == last {
+				text = chat.WithFiles(text, f.name)
+			}
+		}
+	}
+	return text
 }
 
 // fileStore brings files into the cluster.
@@ -187,7 +224,7 @@ func (s *fileStore) attach(ctx context.Context, b batch) error {
 	tasks.SetLimit(parallelFiles)
 	for i := range b.list {
 		for _, f := range b.files[i] {
-			if f.hasSource() {
+			if f.isDue() {
 				tasks.Go(func() error { return s.store(ctx, f) })
 			}
 		}
@@ -196,21 +233,22 @@ func (s *fileStore) attach(ctx context.Context, b batch) error {
 		return err
 	}
 	for i := range b.list {
-		var missing, stored []string
 		var ids []chat.FileID
 		for _, f := range b.files[i] {
 			if f.id != 0 {
-				stored, ids = append(stored, f.name), append(ids, f.id)
-			} else if missing = append(missing, f.name); f.hasSource() {
+				ids = append(ids, f.id)
+			} else if f.hasSource() {
 				s.failed = append(s.failed, f)
 			}
 		}
-		b.list[i].Body, b.list[i].Files = chat.WithFiles(b.list[i].Body, append(missing, stored...)...), chat.FileIDsOf(ids...)
+		if b.list[i].Files = chat.FileIDsOf(ids...); !b.list[i].Late.Amends {
+			b.list[i].Body = withLines(b.list[i].Body, b.files[i], func(f *file) bool { return f.id != 0 })
+		}
 	}
 	return nil
 }
 
-// store ends the import after a failure that may pass, because a message cannot get its file later.
+// store ends the import after a failure that may pass.
 func (s *fileStore) store(ctx context.Context, f *file) (err error) {
 	var body io.ReadCloser
 	var size int64

@@ -3,9 +3,12 @@ package slackimport
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -17,6 +20,7 @@ type Cluster interface {
 	Site(context.Context) (chat.ImportSite, error)
 	Operate(context.Context, chat.Command) (chat.Result, error)
 	Messages(context.Context, []chat.ImportMessage) (chat.Result, error)
+	Read(ctx context.Context, id chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error)
 	Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error)
 }
 
@@ -28,157 +32,349 @@ type Options struct {
 	Erased func(ctx context.Context, name string) (bool, error)
 	// Progress, unless it is nil, is told after each batch how many of the messages are converted.
 	Progress func(done, total int)
+	// Confirm, unless it is nil, is asked before anything is changed. An error ends the import.
+	Confirm          func(Question) error
+	WithDeletedRooms bool // import again what was deleted here
+}
+
+// Question is what an operator should know first.
+type Question struct {
+	Text  string
+	Grave bool // it needs a yes, also where nobody can be asked
 }
 
 // callTime is how long a call may wait for elections.
 const callTime = 2 * time.Minute
 
-// DryRun reports what Import would do to a cluster. It counts every download as one that succeeds.
-func (x *Export) DryRun(ctx context.Context, site chat.ImportSite, o Options) (*Report, error) {
-	p, err := newPlan(x, site, o.Matches)
-	if err != nil {
-		return nil, err
-	}
-	if err := p.importMessages(ctx, nil, o); err != nil {
-		return nil, err
-	}
-	p.findUnclaimed(site)
-	return p.describe(), nil
+// run is one call of Import, DryRun or Verify.
+type run struct {
+	*plan
+	Options
+	ctx  context.Context
+	to   Cluster // nil: a dry run for a new cluster
+	mode mode
+
+	readsBack     bool              // a server of 0.3 cannot
+	update, steps uint64            // see chat.LateImport
+	failures      map[uint64]string // why downloads have failed, by the file's key
+	failed        error             // see change
 }
 
-// Import makes the accounts, fills all conversations while they are hidden, and then shows them. It can be ended at any moment,
-// and a later one goes on from there.
+type mode uint8
+
+const (
+	importing mode = iota
+	planning
+	verifying
+)
+
+// Import makes the accounts, fills new conversations while they are hidden, continues the others, and reads the result back. It can be
+// ended at any moment, and a later one goes on from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
-	site, err := siteOf(ctx, to)
+	r := &run{Options: o, ctx: ctx, to: to, mode: importing}
+	return r.do(x, r.tryLinks, r.askFirst, r.record, r.makeAccounts, r.follow, r.bringMessages, r.finishAll, r.joinMain, r.check)
+}
+
+// DryRun reports what Import would do to a cluster, or with nil to a new one. It counts every download as one that succeeds.
+func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
+	r := &run{Options: o, ctx: ctx, to: to, mode: planning}
+	return r.do(x, r.tryLinks, r.askFirst, r.makeAccounts, r.follow, r.bringMessages, r.joinMain)
+}
+
+// Verify reports what a cluster has of the export, and changes nothing.
+func (x *Export) Verify(ctx context.Context, to Cluster, o Options) (*Report, error) {
+	r := &run{Options: o, ctx: ctx, to: to, mode: verifying}
+	return r.do(x, r.follow, r.check)
+}
+
+func (r *run) do(x *Export, steps ...func() error) (*Report, error) {
+	site, err := r.readSite()
 	if err != nil {
 		return nil, err
 	}
-	p, err := newPlan(x, site, o.Matches)
+	if r.mode == verifying && !r.readsBack {
+		return nil, refusal("start it with this version", "the server is of an older version, which cannot read imported messages back")
+	}
+	if r.plan, err = newPlan(x, site, r.Options); err != nil {
+		return nil, err
+	}
+	r.failures = map[uint64]string{}
+	for _, t := range r.targets {
+		if err := r.checker().withhold(t); err != nil {
+			return nil, err
+		}
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	r.findUnclaimed(r.site)
+	return r.describe(), nil
+}
+
+// readSite also waits until all that it tells of can be read back.
+func (r *run) readSite() (site chat.ImportSite, err error) {
+	if r.to == nil {
+		site = chat.New(chat.DefaultSettings()).ImportSite()
+		site.Level = chat.NewestLevel
+		return site, nil
+	}
+	ctx, stop := context.WithTimeout(r.ctx, callTime)
+	defer stop()
+	if site, err = r.to.Site(ctx); err != nil {
+		return site, err
+	}
+	if _, err = r.to.Read(ctx, 0, nil); errors.Is(err, errors.ErrUnsupported) {
+		return site, nil
+	}
+	r.readsBack = true
+	return site, err
+}
+
+// refresh learns how far the conversations are now.
+func (r *run) refresh() error {
+	site, err := r.readSite()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if _, err := operate(ctx, to, chat.RecordImport{Accounts: uint64(len(p.people.all)), Conversations: uint64(len(p.targets))}); err != nil {
-		return nil, fmt.Errorf("record the import: %w", err)
+	site.Level = r.site.Level // a run keeps its rules
+	r.takeSite(site)
+	for _, t := range r.targets {
+		if !r.lookUp(t) && t.id != 0 {
+			return refusal("the same command goes on from here", "%s was deleted during the import", t.shownName())
+		}
 	}
-	if err := p.makeAccounts(ctx, to); err != nil {
-		return nil, err
-	}
-	if err := p.eachUnfinished(ctx, to, "preparing conversations", p.begin); err != nil {
-		return nil, err
-	}
-	if err := p.importMessages(ctx, to, o); err != nil {
-		return nil, err
-	}
-	if err := p.eachUnfinished(ctx, to, "showing conversations", p.finish); err != nil {
-		return nil, err
-	}
-	if site, err = siteOf(ctx, to); err != nil {
-		return nil, err
-	}
-	p.findUnclaimed(site)
-	return p.describe(), nil
+	return nil
 }
 
-func siteOf(ctx context.Context, c Cluster) (chat.ImportSite, error) {
-	ctx, stop := context.WithTimeout(ctx, callTime)
+func (r *run) operate(cmd chat.Command) (chat.Result, error) {
+	ctx, stop := context.WithTimeout(r.ctx, callTime)
 	defer stop()
-	return c.Site(ctx)
-}
-
-func operate(ctx context.Context, to Cluster, cmd chat.Command) (chat.Result, error) {
-	ctx, stop := context.WithTimeout(ctx, callTime)
-	defer stop()
-	did, err := to.Operate(ctx, cmd)
+	did, err := r.to.Operate(ctx, cmd)
 	if err != nil && did.Label != "" {
 		err = fmt.Errorf("%w (the limit is %s)", err, did.Label)
 	}
 	return did, err
 }
 
+func (r *run) askFirst() error {
+	var lines []string
+	for _, t := range r.targets {
+		if names := r.newReaders(t); len(names) > 0 && r.updates() {
+			if err := r.checker().compare(t); err != nil {
+				return err
+			}
+			if t.tally.outdated+t.tally.files.Missing > 0 || slices.ContainsFunc(t.entries, func(e entry) bool { return e.presence == absent }) {
+				lines = append(lines, fmt.Sprintf("%s is private in Slack. Here, what is new in it can also be read by %s", t.shownName(), strings.Join(names, ", ")))
+				r.report.adapt("readers", "%s", lines[len(lines)-1])
+			}
+		}
+	}
+	grave := len(lines) > 0
+	if r.report.Changes.Export == OtherWorkspace {
+		lines = append(lines, "The export is of another workspace than the one imported before. Its people will be able to read all public rooms")
+	}
+	for _, who := range r.people.all {
+		if who.namesake != "" {
+			lines = append(lines, fmt.Sprintf("The account %s exists, so %q of the export becomes %s. If they are one person, give --match", who.namesake, who.wanted, who.name))
+		}
+	}
+	if len(lines) == 0 || r.mode != importing || r.Confirm == nil {
+		return nil
+	}
+	return r.Confirm(Question{strings.Join(lines, ".\n"), grave})
+}
+
+func (r *run) record() error {
+	if _, err := r.operate(chat.RecordImport{Accounts: uint64(len(r.people.all)), Conversations: uint64(len(r.targets))}); err != nil {
+		return fmt.Errorf("record the import: %w", err)
+	}
+	return r.writeNote(r.workspaceKey(), workspaceNote{max(r.horizon, r.workspace.Newest), r.workspace.Followed, r.workspace.Unnoted})
+}
+
 // makeAccounts begins with the matched ones, so that a run that is repeated without its matches can hardly make them anew.
-func (p *plan) makeAccounts(ctx context.Context, to Cluster) error {
-	line := progress.From(ctx)
-	defer line.Start("making accounts", int64(len(p.people.all)), progress.Items)()
+func (r *run) makeAccounts() error {
+	line := progress.From(r.ctx)
+	defer line.Start("making accounts", int64(len(r.people.all)), progress.Items)()
 	for _, existing := range []bool{true, false} {
-		for _, who := range p.people.all {
+		for _, who := range r.people.all {
 			if who.existing != existing {
 				continue
 			}
-			if err := p.makeAccount(ctx, to, who); err != nil {
+			err := r.makeAccount(who)
+			if err == nil {
+				err = r.handOver(who)
+			}
+			if line.Add(1); err != nil {
 				return fmt.Errorf("make the account %s: %w", who.name, err)
 			}
-			line.Add(1)
 		}
 	}
 	return nil
 }
 
-func (p *plan) makeAccount(ctx context.Context, to Cluster, who *person) error {
-	if !who.made {
+func (r *run) makeAccount(who *person) error {
+	if r.older && r.updates() && !who.made && !who.existing && who.role.Lives() {
+		who.suspended = true
+		r.report.adapt("access", "%s is only in this older export, and is suspended. To change that: parleyd user resume %[1]s", who.name)
+	}
+	switch {
+	case r.mode != importing:
+		return nil
+	case who.mayRematch && who.former != 0:
+		_, err := r.operate(chat.RematchImport{Source: r.people.sourceOf(who), UID: who.uid})
+		return err
+	case !who.made:
 		cmd := chat.ImportAccount{
-			Source: p.people.sourceOf(who), Name: who.name, Role: who.role,
+			Source: r.people.sourceOf(who), Name: who.name, Role: who.role,
 			DisplayName: cleanLine(who.displayName, chat.MaxDisplayName), Title: cleanLine(who.title, chat.MaxTitle),
 		}
 		if who.existing {
 			cmd.Existing = who.uid
 		}
-		did, err := operate(ctx, to, cmd)
+		did, err := r.operate(cmd)
 		if err != nil {
 			return err
 		}
 		who.uid = did.UID
 	}
-	if who.suspended && who.role.Lives() && !who.existing && !(who.made && p.resumed) {
-		_, err := operate(ctx, to, chat.Suspend{Name: who.name})
+	if who.suspended && who.role.Lives() && !who.existing && !(who.made && r.resumed) {
+		account := r.living[who.uid]
+		account.Suspended = true
+		r.living[who.uid] = account
+		_, err := r.operate(chat.Suspend{Name: who.name})
 		return err
 	}
 	return nil
 }
 
-func (p *plan) eachUnfinished(ctx context.Context, to Cluster, what string, do func(context.Context, Cluster, *target) error) error {
-	line := progress.From(ctx)
-	defer line.Start(what, int64(len(p.targets)), progress.Items)()
-	for _, t := range p.targets {
+// errOutdated says that people have changed what an update had read.
+var errOutdated = errors.New("the conversation has changed meanwhile")
+
+// bringMessages begins again when the cluster ends its update. It gives up after some attempts in a row that have brought nothing.
+func (r *run) bringMessages() error {
+	const attempts = 10
+	for vain := 0; ; vain++ {
+		sent, err := 0, r.openUpdate()
+		if err == nil {
+			sent, err = r.importMessages()
+		}
+		switch {
+		case err == nil && r.update != 0:
+			_, err = r.operate(chat.UpdateImport{End: r.update})
+			return err
+		case !errors.Is(err, errOutdated):
+			return err
+		case sent > 0:
+			vain = 0
+		case vain == attempts:
+			return refusal("see that no other import runs. The same command goes on from here", "%v", err)
+		}
+	}
+}
+
+// openUpdate opens one for the conversations that are there, and then begins the others.
+func (r *run) openUpdate() error {
+	for _, t := range r.targets {
+		t.continued = r.updates() && (t.id != 0 || t.withheld != nil)
+	}
+	if r.mode != importing {
+		return nil
+	}
+	for _, t := range r.targets {
+		if t.continued && !t.earlier.Done {
+			if err := r.begin(t); err != nil {
+				return err
+			}
+		}
+	}
+	if slices.ContainsFunc(r.targets, func(t *target) bool { return t.continued }) {
+		did, err := r.operate(chat.UpdateImport{})
+		if r.update, r.steps = did.Seq, 0; err == nil {
+			err = r.refresh()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.eachUnfinished("preparing conversations", r.begin)
+}
+
+func (r *run) eachUnfinished(what string, do func(*target) error) error {
+	line := progress.From(r.ctx)
+	defer line.Start(what, int64(len(r.targets)), progress.Items)()
+	for _, t := range r.targets {
 		if line.Add(1); t.earlier.Done {
 			continue
 		}
-		if err := do(ctx, to, t); err != nil {
+		if err := do(t); err != nil {
 			return fmt.Errorf("import %s: %w", t.shownName(), err)
 		}
 	}
 	return nil
 }
 
-func (p *plan) begin(ctx context.Context, to Cluster, t *target) error {
-	if t.id != 0 {
-		return nil
+func (r *run) begin(t *target) error {
+	if t.id == 0 {
+		cmd := chat.BeginImport{Source: t.source, Name: cmp.Or(t.name, t.wanted), Private: t.kind != public}
+		if t.kind == direct {
+			cmd.Pair = [2]chat.UID{t.members[0].uid, t.members[len(t.members)-1].uid}
+		}
+		did, err := r.operate(cmd)
+		if t.id = did.Conversation; err != nil {
+			return err
+		}
 	}
-	cmd := chat.BeginImport{Source: t.source, Name: cmp.Or(t.name, t.wanted), Private: t.kind != public}
-	if t.kind == direct {
-		cmd.Pair = [2]chat.UID{t.members[0].uid, t.members[len(t.members)-1].uid}
+	if r.older && t.noted && t.kind > group { // a newer export has begun it
+		t.members = slices.DeleteFunc(t.members, func(who *person) bool { return !slices.Contains(t.note.Members, who.uid) })
 	}
-	did, err := operate(ctx, to, cmd)
-	t.id = did.Conversation
-	return err
+	t.note = r.noteOf(t)
+	return r.writeNote(t.key(), t.note)
 }
 
+func (r *run) finishAll() error { return r.eachUnfinished("showing conversations", r.finish) }
+
 // finish takes another name if people, who chat meanwhile, have taken the planned one.
-func (p *plan) finish(ctx context.Context, to Cluster, t *target) error {
+func (r *run) finish(t *target) error {
 	for {
 		cmd := chat.FinishImport{Conversation: t.id, Name: t.name, Archived: t.archived, Members: uidsOf(t.members)}
 		if t.kind > group {
-			cmd.Topic, _ = p.topicOf(t)
-			cmd.Owners = p.ownersOf(t)
+			cmd.Topic, _ = r.topicOf(t)
+			cmd.Owners = r.ownersOf(t)
 		}
-		did, err := operate(ctx, to, cmd)
-		if did.Code != chat.NameTaken {
+		did, err := r.operate(cmd)
+		if did.Code == chat.Empty { // all of it was erased in the conversation that it replaces
+			return nil
+		} else if did.Code != chat.NameTaken {
 			return err
 		}
 		if t.kind <= group {
 			t.kind, t.whyRoom = private, haveOne
 		}
-		t.name = p.roomNames.takeLike(t.wanted)
+		t.name = r.roomNames.takeLike(t.wanted)
 	}
+}
+
+// check counts what the cluster has.
+func (r *run) check() error {
+	if err := r.refresh(); err != nil || !r.readsBack {
+		return err
+	}
+	defer progress.From(r.ctx).Start("reading conversations back", int64(len(r.targets)), progress.Items)()
+	for _, t := range r.targets {
+		if !r.updates() {
+			t.note.Unnoted = t.now.Total
+		}
+		if !t.earlier.Done { // nobody can read any of it
+			t.now, t.compared = chat.ImportedState{}, nil
+		}
+		if err := r.checker().compare(t); err != nil {
+			return err
+		}
+	}
+	r.report.Verified = true
+	return nil
 }
 
 // findUnclaimed marks who needs an invite. Nobody gets one for an account that has a password, or that the import has not made.
@@ -189,6 +385,6 @@ func (p *plan) findUnclaimed(site chat.ImportSite) {
 	}
 	for _, who := range p.people.all {
 		isPlanned := who.uid >= provisionalUID && who.role.Lives() && !who.isProgram() && !who.suspended
-		who.unclaimed = !who.existing && !site.OpenAuth && (isPlanned || waits[who.uid])
+		who.unclaimed = !who.existing && who.listedRole.Lives() && !site.OpenAuth && (isPlanned || waits[who.uid])
 	}
 }

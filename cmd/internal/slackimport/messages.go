@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -14,8 +15,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// The second pass. One goroutine turns records into batches, and another stores each batch's files and sends it. Every run converts
-// all messages, because that gives their numbers, and leaves out those that the cluster has.
+// The second pass. One goroutine turns records into batches, and another stores each batch's files and sends it. A conversation that is
+// continued is compared first, and only what it lacks is converted. Of the others all messages are, because that gives their numbers.
 
 // maxBatchFiles keeps the files that wait for their messages well below the cluster's limit of 1,000, even after some kills.
 const maxBatchFiles = 64
@@ -28,140 +29,187 @@ type batch struct {
 }
 
 type builder struct {
-	*plan
-	downloads bool
-	isErased  func(*person) (bool, error)
-	batch     batch
-	send      func(batch) error
-	pins      map[*conversation]map[int64]slackarchive.String // who pinned which ts, as the lists tell
+	*run
+	checks   bool // it only counts what is there, and sends nothing
+	isErased func(*person) (bool, error)
+	batch    batch
+	send     func(batch) error
 }
 
-// importMessages sends nothing if to is nil.
-func (p *plan) importMessages(ctx context.Context, to Cluster, o Options) error {
-	order, line, what := p.byDate(), progress.From(ctx), "importing messages"
-	if to == nil {
-		what = "converting messages"
-	}
-	defer line.Start(what, int64(len(order)), progress.Items)()
-	tasks, ctx := errgroup.WithContext(ctx)
-	batches, store := make(chan batch, 4), &fileStore{to: to, transport: o.Download, maxFile: p.site.MaxFile}
+func (r *run) checker() *builder { return &builder{run: r, checks: true} }
+
+// importMessages says how many batches it has sent. A dry run only counts them.
+func (r *run) importMessages() (sent int, _ error) {
+	tasks, ctx := errgroup.WithContext(r.ctx)
+	batches, store := make(chan batch, 4), &fileStore{to: r.to, transport: r.Download, maxFile: r.site.MaxFile}
 	tasks.Go(func() error {
 		defer close(batches)
-		done := 0
-		b := builder{plan: p, downloads: o.Download != nil, isErased: o.erasures(ctx), pins: listedPins(p.conversations), send: func(full batch) error {
-			if o.Progress != nil {
-				o.Progress(done, len(order))
-			}
+		b := builder{run: r, isErased: r.erasures(ctx), send: func(full batch) error {
 			select {
 			case batches <- full:
 			case <-ctx.Done():
 			}
 			return ctx.Err()
 		}}
-		err := p.reread(order, windowBytes, func(t *target, e *entry, m *slackarchive.Message) error {
-			line.Add(1)
-			done++
-			return cmp.Or(b.add(t, e, m), ctx.Err())
-		})
-		if err != nil {
+		if err := b.compareAll(); err != nil {
 			return err
 		}
-		return b.flush()
+		return b.addAll()
 	})
 	tasks.Go(func() error {
 		for next := range batches {
-			if to != nil {
-				if err := p.sendBatch(ctx, to, store, next); err != nil {
-					return err
-				}
+			if err := r.sendBatch(ctx, store, next); err != nil {
+				return err
 			}
+			sent++
+			r.report.Changes.count(next)
 		}
 		return nil
 	})
-	if err := tasks.Wait(); err != nil {
-		return err
-	}
+	err := tasks.Wait()
 	for _, f := range store.failed {
-		p.report.Files.Imported--
-		p.leaveOut(f)
+		r.failures[f.key] = f.failure
+		f.in.tally.files.Imported--
+		f.in.tally.leaveOut(f)
 	}
-	return nil
+	return sent, err
 }
 
-func (p *plan) sendBatch(ctx context.Context, to Cluster, store *fileStore, b batch) error {
+func (b *builder) compareAll() (err error) {
+	defer progress.From(b.ctx).Start("comparing conversations", int64(len(b.targets)), progress.Items)()
+	for i := 0; i < len(b.targets) && err == nil; i++ {
+		if t := b.targets[i]; t.continued {
+			if err = b.compare(t); err == nil {
+				err = b.readRoots(t)
+			}
+		} else if t.earlier.Done && b.readsBack {
+			err = b.checker().compare(t)
+		}
+	}
+	return err
+}
+
+func (b *builder) addAll() error {
+	order, line, what, done := b.byDate(), progress.From(b.ctx), "importing messages", 0
+	if b.mode != importing {
+		what = "converting messages"
+	}
+	defer line.Start(what, int64(len(order)), progress.Items)()
+	err := b.reread(b.targets, order, windowBytes, func(t *target, e *entry, m *slackarchive.Message) error {
+		line.Add(1)
+		if done++; b.Progress != nil && len(b.batch.list) == 1 {
+			b.Progress(done, len(order))
+		}
+		return cmp.Or(b.add(t, e, m), b.ctx.Err())
+	})
+	if err != nil {
+		return err
+	}
+	return b.flush()
+}
+
+func (r *run) sendBatch(ctx context.Context, store *fileStore, b batch) error {
+	if r.mode != importing {
+		return nil
+	}
 	if err := store.attach(ctx, b); err != nil {
 		return err
 	}
 	ctx, stop := context.WithTimeout(ctx, callTime)
 	defer stop()
-	did, err := to.Messages(ctx, b.list)
+	did, err := r.to.Messages(ctx, b.list)
 	if err == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(p.targets, func(t *target) bool { return t.id == did.Conversation }); i >= 0 {
-		return fmt.Errorf("import message %d of %s: %w", did.Seq, p.targets[i].shownName(), err)
+	if did.Code == chat.Retry && r.updates() {
+		err = errOutdated
+	}
+	if i := slices.IndexFunc(r.targets, func(t *target) bool { return t.id == did.Conversation }); i >= 0 {
+		return fmt.Errorf("import message %d of %s: %w", did.Seq, r.targets[i].shownName(), err)
 	}
 	return fmt.Errorf("import messages: %w", err)
 }
 
-func listedPins(conversations []*conversation) map[*conversation]map[int64]slackarchive.String {
-	pins := map[*conversation]map[int64]slackarchive.String{}
-	for _, c := range conversations {
-		for _, pin := range c.record.Pins {
-			if pins[c] == nil {
-				pins[c] = map[int64]slackarchive.String{}
-			}
-			pins[c][pin.Is.TS.Time()] = pin.Is.User
-		}
-	}
-	return pins
-}
-
 // add makes the messages of one record. The first has its reactions, its pin and its thread, and the last has its files.
 func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
-	msg, parts := b.convert(t, e, m)
-	if err := b.dropErasedFiles(e, parts); err != nil {
+	want := b.convert(t, e, m)
+	if err := b.dropErasedFiles(e, want.parts); err != nil {
 		return err
 	}
+	msg, note := want.ImportMessage, b.noteFor(t, e, &want)
+	isThere := func(seq uint64) bool { return !t.continued && (t.earlier.Done || seq <= t.earlier.Messages) }
 	e.seq = uint32(t.messages + 1)
-	for i, part := range parts {
-		t.messages++
-		msg.Seq, msg.Body, msg.EndsThread = t.messages, part.text, e.is(endsThread) && i == len(parts)-1
+	for _, f := range want.files() {
+		f.earlier = isThere(uint64(e.seq)) && (f.link != nil || t.earlier.Done)
+	}
+	if e.presence != erased && (!b.erased[msg.Author] || want.isDeleted()) {
+		e.presence = present
+		b.count(t, &want)
+	} else {
+		e.presence = erased
+	}
+	for i, part := range want.parts {
+		t.messages, t.tally.messages = t.messages+1, t.tally.messages+1
+		msg.Seq, msg.Body, msg.EndsThread = t.messages, part.text, e.is(endsThread) && i == len(want.parts)-1
 		if !t.earlier.Done && msg.Seq == t.earlier.Messages && msg.Mark != t.earlier.Mark {
 			return t.differs()
 		}
-		isThere := t.earlier.Done || msg.Seq <= t.earlier.Messages
-		if b.countFiles(part.files, isThere); !isThere {
-			if err := b.append(msg, part.files); err != nil {
+		if note.part = i; note.ts != 0 {
+			msg.Note, note.given = note.encode(), nil
+		}
+		if hangUnder(&msg, t.roots[msg.Root]); !isThere(msg.Seq) {
+			if err := b.append(t, msg, part.files); err != nil {
 				return err
 			}
+			e.flags |= isNew
 		}
 		msg.Reactions, msg.PinnedBy, msg.Quote, msg.OpensThread = nil, 0, 0, false
 	}
-	if len(parts) > 1 {
-		t.split++
-	}
-	if !e.is(isMissing) {
-		t.records++
-		b.report.Imported++
-		if t.earlier.Done || t.messages <= t.earlier.Messages {
-			b.report.Already++
-		}
+	if e.is(isNew) && len(want.parts) == 1 && !want.isDeleted() {
+		e.sum = sumOf(want.parts[0].text)
 	}
 	return nil
 }
 
-func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) (chat.ImportMessage, []part) {
+// noteFor gives a zero note to a message that a later run can find by its date, and of which it needs to know nothing else.
+func (b *builder) noteFor(t *target, e *entry, want *converted) messageNote {
+	note := messageNote{ts: e.ts, parts: len(want.parts), edited: e.edited, attached: e.attached, given: givenIn(want.Reactions, want.PinnedBy)}
+	if t.continued {
+		note.flags = noteLate
+	}
+	if e.is(isMissing) || e.presence == erased {
+		note.flags |= noteStandIn
+	}
+	if !b.updates() || note.flags == 0 && note.parts == 1 && e.edited == 0 && e.attached == 0 && !e.is(sharesDate) && len(t.from.redated) == 0 {
+		return messageNote{}
+	}
+	return note
+}
+
+// converted is what a record becomes.
+type converted struct {
+	chat.ImportMessage      // without a number and a body
+	parts                   []part
+	lostReactions, external int
+}
+
+func (c *converted) isDeleted() bool { return c.parts[0].text == "" && len(c.parts[0].files) == 0 }
+
+func (c *converted) files() (list []*file) {
+	for _, part := range c.parts {
+		list = append(list, part.files...)
+	}
+	return list
+}
+
+func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converted {
 	extra := &m.Parley.Is
 	msg := chat.ImportMessage{
-		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: e.ts / 1e6, Root: t.seqAt(e.thread), OpensThread: e.is(opensThread),
-	}
-	if date := extra.Date.Number(); date > 0 && date/1000 < 1<<33 {
-		msg.Date = date
+		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: dateOf(e, m), Root: t.seqAt(e.thread), OpensThread: e.is(opensThread),
 	}
 	switch {
 	case msg.Root == 0:
-		msg.Notice, msg.Quote = e.is(isNotice), t.seqAt(extra.Quote.Time())
+		msg.Notice, msg.Quote = e.is(isNotice), t.seqAt(cmp.Or(extra.Quote.Time(), linkedIn(t.from, e, m)))
 	case m.Subtype == "thread_broadcast" || m.Subtype == "reply_broadcast" || bool(m.Broadcast):
 		msg.Placement = chat.InBoth
 	default:
@@ -171,18 +219,52 @@ func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) (chat.Im
 	if e.author != nobody {
 		author := b.people.all[e.author]
 		msg.Author, fromProgram = author.uid, fromProgram || author.isProgram()
+	} else if t.now.Pair[0] != 0 && (len(t.members) == 0 || !slices.Contains(t.now.Pair[:], t.members[0].uid)) {
+		msg.Author = t.now.Pair[0]
 	} else if t.from.kind == direct && len(t.members) > 0 && e.is(isMissing|isTombstone) { // the system cannot write there
 		msg.Author = t.members[0].uid
 	}
-	if e.is(isMissing|isTombstone) || bool(extra.Deleted) {
-		return msg, []part{{}}
+	if e.is(isMissing|isTombstone) || bool(extra.Deleted) || e.presence == erased {
+		return converted{ImportMessage: msg, parts: []part{{}}}
 	}
 	var lost int
 	msg.Reactions, lost = b.people.reactionsOf(m)
-	t.lostReactions += lost
+	if len(b.erased) > 0 {
+		msg.Reactions = reactionsWhere(msg.Reactions, func(_ uint32, by chat.UID) bool { return !b.erased[by] })
+	}
 	msg.Edited, msg.PinnedBy = e.is(isEdited), b.pinnedBy(t, e, m, msg.Author)
 	text, files := b.withFiles(t, e, m, textOf(m, b.names, fromProgram))
-	return msg, split(text, files, b.site.MaxBody)
+	return converted{msg, split(text, files, b.site.MaxBody), lost, len(filesOf(m)) - len(files)}
+}
+
+// dateOf is that of the ts, unless an export of Parley tells another.
+func dateOf(e *entry, m *slackarchive.Message) int64 {
+	if m.Parley.Present {
+		if date := m.Parley.Is.Date.Number(); date > 0 && date/1000 < 1<<33 {
+			return date
+		}
+	}
+	return e.ts / 1e6
+}
+
+var messageLink = regexp.MustCompile(`\.slack\.com/archives/(\w+)/p(\d+)(\d{6})\b`)
+
+// linkedIn gives the ts of an earlier message of the same conversation to which a record links, unless the record has its quote.
+func linkedIn(c *conversation, e *entry, m *slackarchive.Message) int64 {
+	if link := messageLink.FindStringSubmatch(string(m.Body)); link != nil && link[1] == c.id && len(m.Attachments) == 0 && !m.Parley.Present {
+		if ts := slackarchive.String(link[2] + "." + link[3]).Time(); ts < e.ts {
+			return ts
+		}
+	}
+	return 0
+}
+
+// entryAt gives nil if no entry has that ts.
+func (t *target) entryAt(ts int64) *entry {
+	if i, found := slices.BinarySearchFunc(t.entries, ts, compareTS); found {
+		return &t.entries[i]
+	}
+	return nil
 }
 
 // seqAt gives the number of the earlier message with a ts, or 0.
@@ -190,15 +272,15 @@ func (t *target) seqAt(ts int64) uint64 {
 	if ts == 0 {
 		return 0
 	}
-	if i, found := slices.BinarySearchFunc(t.entries, ts, compareTS); found {
-		return uint64(t.entries[i].seq)
+	if e := t.entryAt(ts); e != nil {
+		return uint64(e.seq)
 	}
 	return 0
 }
 
 // pinnedBy names the author, or else a member, if the export does not say who it was.
 func (b *builder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author chat.UID) chat.UID {
-	listed, isListed := b.pins[t.from][e.ts]
+	listed, isListed := t.from.pins[e.ts]
 	switch who := cmp.Or(b.people.find(m.PinnedInfo.Is.By), b.people.find(listed)); {
 	case !isListed && !bool(m.PinnedTo):
 		return 0
@@ -210,7 +292,11 @@ func (b *builder) pinnedBy(t *target, e *entry, m *slackarchive.Message, author 
 	return author
 }
 
-func (b *builder) append(msg chat.ImportMessage, files []*file) error {
+func (b *builder) append(t *target, msg chat.ImportMessage, files []*file) error {
+	if t.continued {
+		b.steps++
+		msg.Late.Update, msg.Late.Step = b.update, b.steps
+	}
 	size := msg.Size()
 	for _, f := range files {
 		size += len(chat.WithFiles("\n", f.name)) + 8
@@ -227,7 +313,7 @@ func (b *builder) append(msg chat.ImportMessage, files []*file) error {
 		b.batch.files[len(b.batch.list)] = files
 	}
 	for _, f := range files {
-		if f.hasSource() {
+		if f.isDue() {
 			b.batch.waiting++
 		}
 	}
@@ -239,6 +325,12 @@ func (b *builder) flush() error {
 	full := b.batch
 	if len(full.list) == 0 {
 		return nil
+	}
+	shown := map[chat.ConversationID]bool{}
+	for i := len(full.list) - 1; i >= 0; i-- {
+		if step := &full.list[i]; step.Late.Update != 0 && !shown[step.Conversation] {
+			step.Late.Shows, shown[step.Conversation] = true, true
+		}
 	}
 	b.batch = batch{list: make([]chat.ImportMessage, 0, len(full.list))}
 	return b.send(full)

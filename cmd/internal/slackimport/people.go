@@ -22,12 +22,20 @@ type person struct {
 	team, displayName, title, email string
 	admin, suspended, foreign       bool
 
-	// The plan sets these.
-	name      string
-	uid       chat.UID
-	existing  bool // the operator has matched an account
-	made      bool // by an earlier run
-	unclaimed bool // the account waits for its person
+	// The plan sets these. It also gives role what the account is here.
+	listedRole chat.ImportRole // in the export
+	name       string
+	uid        chat.UID
+	existing   bool // the operator has matched an account
+	made       bool // by an earlier run
+	unclaimed  bool // the account waits for its person
+	erased     bool
+	namesake   string // an account of that name exists, and may be this person's
+
+	// As in chat.ImportedAccount.
+	mayRematch bool
+	former     chat.UID
+	formerName string
 }
 
 // nobody is the author of what the system wrote, and of roots that are deleted or missing.
@@ -36,6 +44,7 @@ const nobody = -1
 // people are those of users.json in its order, and then the others as the first pass meets them.
 type people struct {
 	team    string
+	updated int64 // the last change of a profile, in nanoseconds
 	all     []*person
 	byID    map[string]int32
 	byBotID map[string]int32
@@ -47,6 +56,7 @@ func readPeople(list *slackarchive.File) (*people, error) {
 	votes := map[string]int64{}
 	err := decodeAll(list, func(u *slackarchive.User) {
 		id := string(cmp.Or(u.ID, u.Name))
+		p.updated = max(p.updated, u.Updated.Time())
 		if _, known := p.byID[id]; known || id == "" {
 			return
 		}
@@ -126,7 +136,7 @@ func (p *people) find(id slackarchive.String) *person {
 }
 
 // meet finds the person with an id, or adds one who cannot sign in. The profile in their message, if there is one, gives a name.
-func (p *people) meet(id slackarchive.String, profile *slackarchive.User) int32 {
+func (p *people) meet(id slackarchive.String, m *slackarchive.Message) int32 {
 	i, known := p.byID[string(id)]
 	switch {
 	case id == "" || i == nobody:
@@ -136,7 +146,8 @@ func (p *people) meet(id slackarchive.String, profile *slackarchive.User) int32 
 	case !known:
 		i = p.add(&person{id: string(id), role: chat.AsDeleted})
 	}
-	if met := p.all[i]; met.wanted == "" && profile != nil {
+	if met := p.all[i]; met.wanted == "" && m != nil {
+		profile := m.Profile()
 		met.wanted, met.displayName = string(cmp.Or(profile.Name, profile.RealName)), string(profile.RealName)
 	}
 	return i
@@ -151,14 +162,17 @@ func (p *people) authorOf(m *slackarchive.Message) int32 {
 		}
 	}
 	id := cmp.Or(m.User, m.Comment.Is.User, m.File.Is.User)
+	if huddle := &m.Room.Is; m.Room.Present && (id == slackbot || id == "") { // Slack files it under Slackbot
+		id = cmp.Or(huddle.Creator, cmp.Or(huddle.People...), id)
+	}
 	if id == "" && m.BotID == "" && m.Username == "" && len(m.Files) > 0 {
 		id = m.Files[0].Is.User
 	}
 	name := string(cmp.Or(m.Username, m.BotProfile.Is.Name))
 	bot, isBotUser := p.byBotID[string(m.BotID)]
 	switch _, known := p.byID[string(id)]; {
-	case id != "" && (m.BotID == "" || m.UserProfile.Present || known):
-		return p.meet(id, &m.UserProfile.Is)
+	case id != "" && (m.BotID == "" || m.UserProfile.Kind() == '{' || known):
+		return p.meet(id, m)
 	case isBotUser && (m.Username == "" || strings.EqualFold(name, p.all[bot].wanted)):
 		return bot
 	case m.BotID == "" && name == "":
@@ -201,3 +215,5 @@ func (p *people) sourceOf(who *person) string {
 }
 
 func (p *person) isProgram() bool { return p.role == chat.AsBot || p.role == chat.AsLabel }
+
+func (p *person) isDeactivated() bool { return !p.listedRole.Lives() || p.suspended }

@@ -20,14 +20,28 @@ import (
 // of an earlier run has the name that this gave it. So the names of the rest come out the same, however many are made already.
 type plan struct {
 	*Export
-	site      chat.ImportSite
-	targets   []*target
-	roomNames takenNames
-	names     slack.Names
-	resumed   bool // an earlier run has begun a conversation, so it has made all accounts
+	site        chat.ImportSite
+	targets     []*target
+	roomNames   takenNames
+	names       slack.Names
+	resumed     bool // an earlier run has begun a conversation, so it has made all accounts
+	withDeleted bool // as in Options
+
+	// These index the site.
+	earlier        map[string]int // conversations, by source
+	notes          map[string]string
+	living         map[chat.UID]chat.Account
+	erased, labels map[chat.UID]bool
+	rematched      map[chat.UID]chat.UID // by former account
+
+	// How the export relates to earlier ones: see relate.
+	workspace    workspaceNote
+	older, newer bool
+	unnoted      bool // they were imported below level 8
+	foreign      bool // the cluster's first import was of another workspace
 }
 
-// target is a conversation in the cluster. One of the export has several if it has grown since an earlier import was finished.
+// target is a conversation in the cluster. One of the export has several if it has grown below level 8, or see continueTargets.
 type target struct {
 	from    *conversation
 	source  string
@@ -44,25 +58,49 @@ type target struct {
 	archived bool
 	id       chat.ConversationID
 
-	// The second pass counts these.
-	messages                      uint64
-	records, split, lostReactions int
+	now      chat.ImportedState
+	note     roomNote
+	noted    bool           // the cluster had that note
+	replaces []*target      // see hasFormer
+	withheld map[int64]bool // by ts: see withhold
+
+	continued bool                        // its messages are steps of an update
+	compared  *compared                   // nil: not yet
+	roots     map[uint64]chat.ImportBasis // by ordinal
+	messages  uint64                      // the last ordinal that is given
+	tally     tally
+}
+
+// tally is what the report tells of a target. Each comparison counts anew.
+type tally struct {
+	messages, split, lostReactions int
+	files                          Files
+	leftOut                        []*file
+	hiddenFiles                    int
+
+	revised     []int64 // the ts of messages that were edited here
+	editedTwice int     // here and in Slack
+	otherTexts  int     // although nobody has edited them
+	outdated    int     // messages that lack an edit, a reaction or a pin
+	doubted     int     // see mergeAttached
+	lateRoots   int     // that came after their stand-ins
 }
 
 // provisionalUID is the first of the uids that the plan gives to accounts that are not made yet. No log is as long.
 const provisionalUID = chat.UID(1) << 62
 
-func newPlan(x *Export, site chat.ImportSite, matches []Match) (*plan, error) {
-	p := &plan{Export: x, site: site, roomNames: takenNames{}}
-	if err := p.planAccounts(matches); err != nil {
+func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
+	p := &plan{Export: x, roomNames: takenNames{}, withDeleted: o.WithDeletedRooms, rematched: map[chat.UID]chat.UID{}}
+	p.takeSite(site)
+	if err := cmp.Or(p.planAccounts(o.Matches), p.relate()); err != nil {
 		return nil, err
 	}
-	earlier := map[string]chat.ImportedConversation{}
-	for _, c := range site.Conversations {
-		earlier[c.Source] = c
+	add := p.addTargets
+	if p.updates() {
+		add = p.continueTargets
 	}
 	for _, c := range x.conversations {
-		if err := p.addTargets(c, earlier); err != nil {
+		if err := add(c); err != nil {
 			return nil, err
 		}
 	}
@@ -79,6 +117,25 @@ func newPlan(x *Export, site chat.ImportSite, matches []Match) (*plan, error) {
 	return p, nil
 }
 
+func (p *plan) takeSite(site chat.ImportSite) {
+	p.site, p.earlier, p.notes = site, map[string]int{}, map[string]string{}
+	p.living, p.erased, p.labels = map[chat.UID]chat.Account{}, map[chat.UID]bool{}, map[chat.UID]bool{}
+	for i, c := range site.Conversations {
+		p.earlier[c.Source] = i
+	}
+	for _, n := range site.Notes {
+		p.notes[n.Key] = n.Note
+	}
+	for _, a := range site.Living {
+		p.living[a.UID] = a
+	}
+	for _, a := range site.Accounts {
+		if p.labels[a.UID] = a.Role == chat.AsLabel; a.Erased {
+			p.erased[a.UID] = true
+		}
+	}
+}
+
 func (p *plan) planAccounts(matches []Match) error {
 	earlier, living, taken := map[string]chat.ImportedAccount{}, map[string]chat.Account{}, takenNames{}
 	for _, a := range p.site.Accounts {
@@ -89,9 +146,10 @@ func (p *plan) planAccounts(matches []Match) error {
 		taken.take(a.Name)
 	}
 	for i, who := range p.people.all {
-		who.uid = provisionalUID + chat.UID(i)
+		who.uid, who.listedRole = provisionalUID+chat.UID(i), who.role
 		if a, made := earlier[p.people.sourceOf(who)]; made {
 			who.made, who.uid, who.name, who.role, who.existing = true, a.UID, a.Name, a.Role, a.Existing
+			who.erased, who.mayRematch, who.former, who.formerName = a.Erased, a.MayRematch && p.updates(), a.Former, a.FormerName
 		}
 	}
 	for _, m := range matches {
@@ -109,6 +167,12 @@ func (p *plan) planAccounts(matches []Match) error {
 	for _, who := range p.people.all {
 		if who.name == "" {
 			who.name = taken.takeLike(accountName(who))
+			if other := living[chat.Key(accountName(who))]; !other.Unclaimed && !other.Bot && !who.isProgram() {
+				who.namesake = other.Name
+			}
+		}
+		if who.former != 0 {
+			p.rematched[who.former] = who.uid
 		}
 	}
 	return nil
@@ -120,8 +184,11 @@ func (p *plan) match(m Match, account chat.Account) error {
 		return err
 	case account.UID == 0:
 		return m.refusal("parleyd user list shows all names", "no account is called %q", m.Account)
+	case who.mayRematch && !who.existing && who.uid != account.UID:
+		who.former, who.formerName = who.uid, who.name
+		who.existing, who.uid, who.name, who.role = true, account.UID, account.Name, roleOf(account)
 	case who.made && who.uid != account.UID:
-		return m.refusal("that cannot be changed: remove the line", "an earlier import has made %q the account %s", m.Slack, who.name)
+		return m.refusal("only an unclaimed account can be replaced, from feature level 8 on: remove the line", "an earlier import has made %q the account %s", m.Slack, who.name)
 	case who.existing && who.uid != account.UID:
 		return m.refusal("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
 	case !who.made:
@@ -148,17 +215,16 @@ func spanOf(mark string) (first, last int64) {
 	return slackarchive.String(since).Time(), slackarchive.String(ts).Time()
 }
 
-// addTargets gives each finished import of a conversation its span of the messages. The rest goes to the next target.
-func (p *plan) addTargets(c *conversation, earlier map[string]chat.ImportedConversation) error {
+// addTargets has the rules below level 8. It gives each finished import of a conversation its span of the messages. The rest goes to the next target.
+func (p *plan) addTargets(c *conversation) error {
 	rest := c.entries
 	c.entries = nil
 	for n := 1; n == 1 && c.kind > group || len(rest) > 0; n++ {
-		t := &target{from: c, source: p.people.source(c.id), later: n > 1, kind: c.kind, archived: bool(c.record.Archived)}
-		if t.later {
-			t.source = p.people.source(fmt.Sprint(c.id, "+", n))
+		t := p.newTarget(c, "")
+		if n > 1 {
+			t = p.newTarget(c, fmt.Sprint("+", n))
+			t.later = true
 		}
-		t.earlier = earlier[t.source]
-		t.id, p.resumed = t.earlier.ID, p.resumed || t.earlier.ID != 0
 		first, last := spanOf(t.earlier.Mark)
 		from, to := 0, len(rest)
 		if t.earlier.Done {
@@ -231,6 +297,7 @@ func (p *plan) planKinds() {
 	}
 	for _, t := range p.targets {
 		var hasLabel bool
+		t.keepKind()
 		if t.members, hasLabel = p.membersOf(t); t.kind > group {
 			continue
 		}
@@ -241,7 +308,7 @@ func (p *plan) planKinds() {
 		case t.earlier.Done && !chat.IsRoom(t.earlier.Name):
 			t.whyRoom = ""
 		case t.whyRoom != "":
-		case t.earlier.Done || isUnique && taken[key]:
+		case t.earlier.Done || t.kind == direct && t.id != 0 && p.updates() && t.now.Pair[0] == 0, isUnique && taken[key]:
 			t.whyRoom = haveOne
 		case isUnique:
 			taken[key] = true

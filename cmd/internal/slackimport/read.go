@@ -3,6 +3,9 @@
 // Read is the first pass: it checks all files, and keeps an index of the messages without their texts. Import makes a plan from
 // that index and from what the cluster has, and reads the messages again in the order of their dates. The importer keeps no state
 // of its own. The same export and the same cluster give the same plan, so a second run goes on where the first one ended.
+//
+// From level 8 on, a conversation that is there already is compared with the export (compare.go), and gets what it lacks. Each
+// run ends with such a comparison, which gives the report its numbers.
 package slackimport
 
 import (
@@ -11,10 +14,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
 	"parley/realnet/progress"
 	"parley/realnet/slack"
 )
@@ -26,16 +29,22 @@ type Export struct {
 	people        *people
 	conversations []*conversation
 	report        Report
+	horizon       int64    // the latest time that it mentions, in nanoseconds. No export tells when it was made
+	samples       []*file  // see tryLinks
+	unread        []string // what it has beside messages, for Report.Lost
 }
 
 // conversation is one of the export.
 type conversation struct {
-	record  *slackarchive.Conversation
-	id      string
-	kind    kind
-	days    []*slackarchive.File
-	entries []entry          // by ts, which is unique
-	leftAt  map[string]int64 // when each person has last left it; only if it has no list of members
+	record   *slackarchive.Conversation
+	id       string
+	kind     kind
+	days     []*slackarchive.File
+	entries  []entry                       // by ts, which is unique
+	leftAt   map[string]int64              // when each person has last left it; only if it has no list of members
+	joinedAt map[string]int64              // the same for joins, in any conversation
+	pins     map[int64]slackarchive.String // who pinned which ts, as its list tells
+	redated  map[int64][]int64             // the ts of messages whose dates are others, by date
 }
 
 type kind uint8
@@ -54,11 +63,17 @@ type entry struct {
 	size       int32
 	day        int32  // in Export.days
 	author     int32  // in people.all, or nobody
-	seq        uint32 // of its first part, once the second pass has reached it
+	seq        uint32 // the ordinal of its first part, once that is known
+	edited     uint32 // when, in seconds, or undatedEdit; 0: never
+	attached   uint32 // a sum of its reactions and its pin; 0: it has none
+	sum        uint32 // of its text here, if that is known without its record; else 0
 	flags      entryFlags
+	presence   presence
 }
 
-type entryFlags uint8
+const undatedEdit = 1
+
+type entryFlags uint16
 
 const (
 	isEdited    entryFlags = 1 << iota
@@ -67,6 +82,11 @@ const (
 	isNotice
 	opensThread
 	endsThread
+	needsRecord  // the report counts something of it, such as files
+	sharesDate   // with another one, to the millisecond
+	needsStandIn // it is erased here, and has new replies
+	hasStandIn   // the cluster has it only as a deleted message
+	isNew        // this run has brought it
 )
 
 func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }
@@ -97,19 +117,25 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	var total int64
 	for _, c := range x.conversations {
 		for _, day := range c.days {
-			total += day.Size
+			total, x.days = total+day.Size, append(x.days, day)
 		}
 	}
 	defer progress.From(ctx).Start("checking the export", total, progress.Bytes)()
-	checked := map[*slackarchive.File]bool{}
+	days, stop := decodeDays(ctx, x.days)
+	defer stop()
+	shared, next := map[string]bool{}, int32(0) // the ids of files in messages
+	x.horizon = x.people.updated
 	for _, c := range x.conversations {
-		if c.record.Members == nil {
-			c.leftAt = map[string]int64{}
-		}
-		for _, day := range c.days {
-			if err := x.readDay(ctx, c, day, checked); err != nil {
+		c.prepare()
+		for range c.days {
+			day := <-days
+			if day == nil {
+				return nil, ctx.Err()
+			}
+			if err := x.readDay(ctx, c, day, next, shared); err != nil {
 				return nil, err
 			}
+			next++
 		}
 		x.sort(c)
 		if c.kind <= group && len(c.entries) > 0 { // these need their members, even those whom users.json lacks
@@ -119,11 +145,14 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 		}
 	}
 	x.people.nameUnknown()
+	if err := x.nameUnread(shared); err != nil {
+		return nil, err
+	}
 	return x, nil
 }
 
 // decodeAll calls each for the records of a list.
-func decodeAll[T slackarchive.User | slackarchive.Conversation](list *slackarchive.File, each func(*T)) error {
+func decodeAll[T slackarchive.User | slackarchive.Conversation | slackarchive.Shared](list *slackarchive.File, each func(*T)) error {
 	if list == nil {
 		return nil
 	}
@@ -157,12 +186,19 @@ func (x *Export) readLists() error {
 	}
 	slices.SortStableFunc(x.conversations, func(a, b *conversation) int { return cmp.Compare(a.kind, b.kind) })
 	for _, exact := range []bool{true, false} {
+		var without []string
 		for _, c := range x.conversations {
 			for _, folder := range []slackarchive.String{c.record.Name, c.record.ID} {
 				if c.days == nil {
 					c.days = x.archive.TakeDays(string(folder), exact)
 				}
 			}
+			if c.days == nil {
+				without = append(without, string(c.record.Name))
+			}
+		}
+		if err := x.archive.Ambiguous(without); err != nil {
+			return err
 		}
 	}
 	for _, folder := range x.archive.Untaken() {
@@ -183,35 +219,119 @@ func kindOf(r *slackarchive.Conversation, listed kind) kind {
 	return listed
 }
 
-func (x *Export) readDay(ctx context.Context, c *conversation, day *slackarchive.File, checked map[*slackarchive.File]bool) error {
-	x.days = append(x.days, day)
+func (c *conversation) prepare() {
+	c.joinedAt, c.pins, c.redated = map[string]int64{}, map[int64]slackarchive.String{}, map[int64][]int64{}
+	if c.record.Members == nil {
+		c.leftAt = map[string]int64{}
+	}
+	for _, pin := range c.record.Pins {
+		c.pins[pin.Is.TS.Time()] = pin.Is.User
+	}
+}
+
+func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, number int32, shared map[string]bool) error {
 	line, shown, garbled := progress.From(ctx), int64(0), 0
-	err := day.Records(func(raw []byte, at slackarchive.Place) error {
-		line.Add(at.Offset - shown)
-		shown = at.Offset
-		x.report.Read++
-		m, err := slackarchive.Decode[slackarchive.Message](raw)
-		if err != nil {
-			return day.Refuse(at, err)
-		}
-		if reason := skipReason(m); reason != "" {
-			if x.report.skip(reason); reason == left && c.leftAt != nil {
-				c.leftAt[string(m.User)] = max(c.leftAt[string(m.User)], m.TS.Time())
+	for piece := range day.pieces {
+		for _, m := range piece {
+			line.Add(m.at.Offset - shown)
+			if shown = m.at.Offset; x.skips(c, m.Message) {
+				continue
 			}
-			return ctx.Err()
+			if m.garbled {
+				garbled++
+			}
+			e := x.entryOf(m.Message)
+			e.day, e.offset, e.size = number, m.at.Offset, m.at.Size
+			c.summarize(&e, m.Message)
+			if c.entries = append(c.entries, e); !e.is(needsRecord) {
+				continue
+			}
+			if err := x.checkUploads(m.Message, shared); err != nil {
+				return err
+			}
 		}
-		if !utf8.Valid(raw) {
-			garbled++
-		}
-		e := x.entryOf(m)
-		e.day, e.offset, e.size = int32(len(x.days)-1), at.Offset, at.Size
-		c.entries = append(c.entries, e)
-		return cmp.Or(x.checkUploads(m, checked), ctx.Err())
-	})
+	}
 	if line.Add(day.Size - shown); garbled > 0 {
 		x.report.adapt("text", "%q is not UTF-8: some characters become \uFFFD in %s", day.Name, overview.Count(garbled, "message"))
 	}
-	return err
+	return day.err
+}
+
+// skips counts a record, and says whether it is no message.
+func (x *Export) skips(c *conversation, m *slackarchive.Message) bool {
+	reason, ts, user := skipReason(m), m.TS.Time(), string(m.User)
+	x.report.Read, x.horizon = x.report.Read+1, max(x.horizon, ts, m.Edited.Time)
+	switch {
+	case reason == "":
+		return false
+	case reason == joined:
+		c.joinedAt[user] = max(c.joinedAt[user], ts)
+	case reason == left && c.leftAt != nil:
+		c.leftAt[user] = max(c.leftAt[user], ts)
+	}
+	x.report.skip(reason)
+	return true
+}
+
+// summarize gives an entry what a comparison needs, so that most records are not read again.
+func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
+	if e.is(isEdited) {
+		if e.edited = undatedEdit; m.Edited.Time != 0 && m.Edited.Time != e.ts {
+			e.edited = max(uint32(m.Edited.Time/1e9), undatedEdit+1)
+		}
+	}
+	if _, listed := c.pins[e.ts]; listed || bool(m.PinnedTo) {
+		e.attached = pinSum
+	}
+	reactions := 0
+	for _, r := range m.Reactions {
+		for _, id := range r.Is.Users {
+			e.attached += sumOf(fmt.Sprint(sumOf(string(r.Is.Name + " " + id)))) // twice, or the sums of swapped reactions could add up alike
+		}
+		if reactions += len(r.Is.Users); r.Is.Count.Number() > int64(len(r.Is.Users)) || r.Is.Name == "" || slices.Contains(r.Is.Users, "") {
+			e.flags |= needsRecord
+		}
+	}
+	if date := dateOf(e, m); date != e.ts/1e6 {
+		c.redated[date] = append(c.redated[date], e.ts)
+	}
+	if len(filesOf(m)) > 0 || reactions > chat.MaxImportedEmoji {
+		e.flags |= needsRecord
+	} else if len(m.Attachments) == 0 && m.BotID == "" && !strings.ContainsAny(string(m.Body), "<&") {
+		e.sum = sumOf(strings.TrimSpace(string(m.Body)))
+	}
+}
+
+// nameUnread names what the export has beside its messages and their files.
+func (x *Export) nameUnread(shared map[string]bool) error {
+	for _, list := range [][3]string{{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"}, {"huddle_transcripts.json", "transcript", "transcripts"}} {
+		n := 0
+		err := decodeAll(x.archive.List(list[0]), func(f *slackarchive.Shared) {
+			if id := string(f.ID); !shared[id] {
+				n, shared[id] = n+1, id != ""
+				x.report.adapt("unread", "the %s %q is not imported: save it from Slack", list[1], cmp.Or(f.Title, f.Name, f.ID))
+			}
+		})
+		if err != nil {
+			x.report.adapt("unread", "%s is not imported, and cannot be read: %v", list[0], err)
+			x.unread = append(x.unread, list[0])
+		} else if n > 0 {
+			x.unread = append(x.unread, fmt.Sprint(n, " ", list[min(n, 2)]))
+		}
+	}
+	for _, c := range x.conversations {
+		if canvas := &c.record.Properties.Is.Canvas.Is; canvas.File != "" && !bool(canvas.Empty) && !shared[string(canvas.File)] {
+			x.report.adapt("unread", "the canvas of %s is not imported: save it from Slack", c.title())
+			x.unread = append(x.unread, "the canvas of "+c.title())
+		}
+	}
+	others := x.archive.Others(shared)
+	for _, name := range others {
+		x.report.adapt("unread", "%q is not imported, because no message has it", name)
+	}
+	x.unread = appendCount(x.unread, len(others), "file", " of no message")
+	x.unread = appendCount(x.unread, len(x.archive.Untaken()), "folder", " of unlisted conversations")
+	return x.archive.RefuseGarbled()
 }
 
 func skipReason(m *slackarchive.Message) Reason {
@@ -236,7 +356,7 @@ func (x *Export) entryOf(m *slackarchive.Message) entry {
 		e.flags = isTombstone
 		return e
 	}
-	if m.Edited {
+	if m.Edited.Is {
 		e.flags |= isEdited
 	}
 	if m.Parley.Is.Notice {
@@ -251,25 +371,27 @@ func (x *Export) entryOf(m *slackarchive.Message) entry {
 	return e
 }
 
-func (x *Export) checkUploads(m *slackarchive.Message, checked map[*slackarchive.File]bool) error {
+func (x *Export) checkUploads(m *slackarchive.Message, shared map[string]bool) error {
 	for _, f := range filesOf(m) {
-		if upload := x.archive.Upload(string(f.ID)); upload != nil && !checked[upload] {
-			checked[upload] = true
+		if upload := x.archive.Upload(string(f.ID)); upload == nil {
+			x.sampleLink(f)
+		} else if !shared[string(f.ID)] {
 			if err := upload.Check(); err != nil {
 				return err
 			}
 		}
+		shared[string(f.ID)] = f.ID != ""
 	}
 	return nil
 }
 
-// sort orders the messages, whichever day they were filed under. Of those with one ts it keeps the edited one, or else the first.
+// sort orders the messages, whichever day they were filed under. Of those with one ts it keeps the last edit, or else the first.
 func (x *Export) sort(c *conversation) {
 	slices.SortFunc(c.entries, func(a, b entry) int {
 		if a.ts != b.ts {
 			return cmp.Compare(a.ts, b.ts)
 		}
-		return cmp.Or(cmp.Compare(a.flags&isTombstone, b.flags&isTombstone), cmp.Compare(b.flags&isEdited, a.flags&isEdited),
+		return cmp.Or(cmp.Compare(a.flags&isTombstone, b.flags&isTombstone), cmp.Compare(b.edited, a.edited),
 			cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
 	})
 	roots := map[int64]bool{} // of the tombstones, whether they have replies
@@ -314,6 +436,10 @@ func linkThreads(entries []entry) []entry {
 		entries = slices.Compact(entries)
 	}
 	for i := len(entries) - 1; i >= 0; i-- {
+		if i > 0 && entries[i-1].ts/1e6 == entries[i].ts/1e6 {
+			entries[i-1].flags |= sharesDate
+			entries[i].flags |= sharesDate
+		}
 		if e := &entries[i]; e.thread != 0 {
 			if root, _ := slices.BinarySearchFunc(entries, e.thread, compareTS); !entries[root].is(opensThread) {
 				entries[root].flags |= opensThread

@@ -2,14 +2,16 @@ package slackimport
 
 import (
 	"fmt"
+	"strings"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
 	"parley/realnet/slack"
 )
 
-// Report says what an import has done, or would do. It is the same after any number of interrupted runs, but for Already and
-// Files.Earlier. Scripts read it as JSON, so it only gains fields.
+// Report says what an import has done, or would do. It is the same after any number of interrupted runs, but for Already,
+// Changes and the adaptations of access. Scripts read it as JSON, so it only gains fields.
 type Report struct {
 	// The balance counts the records of the day files. Invariant: Read = Imported + Skipped, and Reasons adds up to Skipped.
 	Read     int            `json:"read"`
@@ -22,6 +24,59 @@ type Report struct {
 	Conversations []Conversation `json:"conversations"`
 	Files         Files          `json:"files"`
 	Adaptations   []Adaptation   `json:"adaptations"`
+
+	Changes  Changes  `json:"changes"`
+	Verified bool     `json:"verified"` // the numbers were read back from the cluster
+	Lost     []string `json:"lost"`     // what the export has, or names, and the cluster has not
+}
+
+// Changes is what this run has added to what was there.
+type Changes struct {
+	Export    Relation `json:"export"`
+	Messages  int      `json:"messages"`  // records
+	Edits     int      `json:"edits"`     // of messages that were there, as the next
+	Reactions int      `json:"reactions"` // and pins, added or withdrawn
+	Files     int      `json:"files"`
+}
+
+// Relation says what an export is to those that were imported before.
+type Relation string
+
+// The relations.
+const (
+	FirstExport    Relation = "first"
+	LaterExport    Relation = "later"
+	SameAge        Relation = "same_age"
+	OlderExport    Relation = "older"
+	OtherWorkspace Relation = "other_workspace"
+)
+
+func (c *Changes) count(b batch) {
+	for i := range b.list {
+		if step := &b.list[i]; step.Late.Amends {
+			c.Edits, c.Reactions = c.Edits+min(len(step.Body), 1), c.Reactions+attachedIn(step)
+		}
+		for _, f := range b.files[i] {
+			if f.hasSource() && f.failure == "" {
+				c.Files++
+			}
+		}
+	}
+}
+
+// Verdict says in one sentence whether Slack can be closed.
+func (r *Report) Verdict() string {
+	if len(r.Lost) == 0 {
+		return "Nothing in this export would be lost by closing Slack."
+	}
+	return "Closing Slack would lose " + strings.Join(r.Lost, ", ") + "."
+}
+
+func appendCount(list []string, n int, noun, rest string) []string {
+	if n == 0 {
+		return list
+	}
+	return append(list, overview.Count(n, noun)+rest)
 }
 
 // Reason says why a record is skipped.
@@ -38,6 +93,8 @@ const (
 	duplicate     Reason = "duplicate"
 	empty         Reason = "empty"
 	noTS          Reason = "no_ts"
+	erasedHere    Reason = "erased"
+	notThere      Reason = "missing"
 )
 
 // Words completes a line that begins with a number of records.
@@ -47,6 +104,7 @@ func (r Reason) Words() string {
 		archiveNotice: "notices that a channel was archived or opened again",
 		pinNotice:     "notices of pins", changeNotice: "notices that a message was changed or deleted", deleted: "deleted messages without replies",
 		duplicate: "repeats of a message, with the same ts", empty: "without any text or file", noTS: "without a readable ts",
+		erasedHere: "deleted or erased in Parley, or no newer than what its retention has erased", notThere: "messages that the cluster lacks",
 	}[r]
 }
 
@@ -80,7 +138,8 @@ type Files struct {
 	AtSlack     int `json:"at_slack"`    // they were not to be downloaded
 	External    int `json:"external"`    // links to other services
 	Unavailable int `json:"unavailable"` // deleted, erased, hidden, empty, too large, or refused
-	Earlier     int `json:"earlier"`     // at Slack, in messages of an earlier run: only its report says what became of them
+	Earlier     int `json:"earlier"`     // in messages of an earlier run, if those cannot be read back
+	Missing     int `json:"missing"`     // they are to be had, but the cluster lacks them
 }
 
 // Adaptation is one thing that did not fit as it was.

@@ -21,41 +21,53 @@ const (
 type ref struct{ target, entry int32 }
 
 type rereader struct {
-	*plan
-	unread  []int32 // how many entries each day file still has
+	*Export
+	targets []*target
+	unread  map[int32]int32 // how many entries each day file still has
 	cursors map[int32]*slackarchive.Cursor
 	buffer  []byte
 }
 
-func (p *plan) entryAt(r ref) *entry { return &p.targets[r.target].entries[r.entry] }
+func (r *rereader) entryAt(at ref) *entry { return &r.targets[at.target].entries[at.entry] }
 
+// isDue says whether an entry is to be converted.
+func (t *target) isDue(e *entry) bool {
+	return t.compared == nil || t.continued && (e.presence == absent || e.is(needsStandIn) && e.seq == 0)
+}
+
+// byDate lists the entries that are due.
 func (p *plan) byDate() []ref {
 	total := 0
 	for _, t := range p.targets {
-		total += len(t.entries)
+		if t.compared == nil {
+			total += len(t.entries)
+		}
 	}
 	order := make([]ref, 0, total)
 	for i, t := range p.targets {
 		for j := range t.entries {
-			order = append(order, ref{int32(i), int32(j)})
+			if t.isDue(&t.entries[j]) {
+				order = append(order, ref{int32(i), int32(j)})
+			}
 		}
 	}
+	r := rereader{targets: p.targets}
 	slices.SortFunc(order, func(a, b ref) int {
-		return cmp.Or(cmp.Compare(p.entryAt(a).ts, p.entryAt(b).ts), cmp.Compare(a.target, b.target))
+		return cmp.Or(cmp.Compare(r.entryAt(a).ts, r.entryAt(b).ts), cmp.Compare(a.target, b.target))
 	})
 	return order
 }
 
 // reread visits the entries with their records, a window of so many bytes at a time. A missing root has an empty one.
-func (p *plan) reread(order []ref, window int, visit func(*target, *entry, *slackarchive.Message) error) error {
-	r := rereader{plan: p, unread: make([]int32, len(p.days)), cursors: map[int32]*slackarchive.Cursor{}}
+func (p *plan) reread(targets []*target, order []ref, window int, visit func(*target, *entry, *slackarchive.Message) error) error {
+	r := rereader{Export: p.Export, targets: targets, unread: map[int32]int32{}, cursors: map[int32]*slackarchive.Cursor{}}
 	defer func() {
 		for _, c := range r.cursors {
 			c.Close()
 		}
 	}()
 	for _, at := range order {
-		if e := p.entryAt(at); !e.is(isMissing) {
+		if e := r.entryAt(at); !e.is(isMissing) {
 			r.unread[e.day]++
 		}
 	}
@@ -65,13 +77,13 @@ func (p *plan) reread(order []ref, window int, visit func(*target, *entry, *slac
 			return err
 		}
 		for i, raw := range records {
-			e, m := p.entryAt(order[i]), &slackarchive.Message{}
+			e, m := r.entryAt(order[i]), &slackarchive.Message{}
 			if !e.is(isMissing) {
 				if m, err = slackarchive.Decode[slackarchive.Message](raw); err != nil || m.TS.Time() != e.ts {
 					return fmt.Errorf("%q has changed since it was checked", p.days[e.day].Name)
 				}
 			}
-			if err := visit(p.targets[order[i].target], e, m); err != nil {
+			if err := visit(targets[order[i].target], e, m); err != nil {
 				return err
 			}
 		}

@@ -22,6 +22,9 @@ func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string
 	if text == "" && m.Comment.Present {
 		text = convert(m.Comment.Is.Text, names)
 	}
+	if text == "" && m.Room.Present {
+		text = "A huddle"
+	}
 	return text
 }
 
@@ -29,7 +32,7 @@ func convert[T ~string](text T, names slack.Names) string {
 	return slack.Content{Body: slack.String(text)}.Text(names, false)
 }
 
-// filesOf lists the files that a message shares. A comment on a file only refers to it.
+// filesOf lists the files that a message shares or forwards. A comment on a file only refers to it.
 func filesOf(m *slackarchive.Message) (files []*slackarchive.Shared) {
 	for i := range m.Files {
 		if m.Files[i].Present {
@@ -39,7 +42,7 @@ func filesOf(m *slackarchive.Message) (files []*slackarchive.Shared) {
 	if len(files) == 0 && m.File.Present && m.Subtype != "file_comment" && m.Subtype != "file_mention" {
 		files = append(files, &m.File.Is)
 	}
-	return files
+	return append(files, m.ForwardedFiles()...)
 }
 
 // part is one message in Parley. Its body is the text and a line for each file, whether the file's bytes arrive or not.

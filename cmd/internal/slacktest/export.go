@@ -23,7 +23,14 @@ type Counts struct {
 }
 
 // WriteFile writes an export with so many ordinary messages. The same number gives the same bytes.
-func WriteFile(path string, ordinary int) (Counts, error) {
+func WriteFile(path string, ordinary int) (Counts, error) { return write(path, ordinary, 0) }
+
+// WriteLater writes a later export of the same workspace. It has 1 % more messages, and one in 500 of the others has got an edit or a reaction.
+func WriteLater(path string, ordinary int) (Counts, error) {
+	return write(path, ordinary+ordinary/100, 10)
+}
+
+func write(path string, ordinary, changedEvery int) (Counts, error) {
 	f, err := os.Create(path)
 	if err != nil {
 		return Counts{}, err
@@ -32,7 +39,7 @@ func WriteFile(path string, ordinary int) (Counts, error) {
 	w.zip.RegisterCompressor(zip.Deflate, w.compressor)
 	w.lists()
 	w.oddities()
-	w.ordinary(ordinary)
+	w.ordinary(ordinary, changedEvery)
 	return w.counts, errors.Join(w.err, w.zip.Close(), f.Sync(), f.Close()) // else the system writes it while a benchmark runs
 }
 

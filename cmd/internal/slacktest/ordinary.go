@@ -35,7 +35,8 @@ func ordinaryChannels() (list []object) {
 	return list
 }
 
-func (w *writer) ordinary(n int) {
+// ordinary changes one message in every so many files, unless that is 0.
+func (w *writer) ordinary(n, changedEvery int) {
 	w.counts.Records, w.counts.Messages = w.counts.Records+n, w.counts.Messages+n
 	random := rand.New(rand.NewPCG(4, 1))
 	words := rand.NewZipf(random, 1.1, 3, 50_000)
@@ -43,7 +44,8 @@ func (w *writer) ordinary(n int) {
 	for file := 0; n > 0; file, n = file+1, n-perFile {
 		data = append(data[:0], '[')
 		for i := range min(n, perFile) {
-			data = append(appendOrdinary(data, random, words, file/channels, i), ',')
+			changed := changedEvery > 0 && i == 7 && file/channels%changedEvery == 0
+			data = append(appendOrdinary(data, random, words, file/channels, i, changed && file%2 == 0, changed && file%2 == 1), ',')
 		}
 		data[len(data)-1] = ']'
 		w.file(topFolder+dayFile(fmt.Sprint("team-", file%channels), file/channels), data)
@@ -51,18 +53,24 @@ func (w *writer) ordinary(n int) {
 }
 
 // appendOrdinary appends message i of a day. The first five may get replies, on that day and the next.
-func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int) []byte {
+func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int, newEdit, newReaction bool) []byte {
 	const roots, apart = 5, 600
 	author, text := random.IntN(people), sentence(random, words)
+	edited := i*apart + 1
+	if newEdit {
+		text, edited = text+" after all", edited+1
+	}
 	b = fmt.Appendf(b, ordinaryRecord, personID(author), ts(day, i*apart), random.Uint64(), random.Uint64(), text, author)
 	if i >= roots && random.IntN(9) < 2 {
 		b = fmt.Appendf(b, ",\n        \"thread_ts\": %q", ts(max(day-random.IntN(2), 0), random.IntN(roots)*apart))
 	}
 	if random.IntN(10) == 0 {
 		b = fmt.Appendf(b, ",\n        \"reactions\": [{\"name\": \"+1\", \"users\": [%q], \"count\": 1}]", personID(random.IntN(people)))
+	} else if newReaction {
+		b = fmt.Appendf(b, `, "reactions": [{"name": "eyes", "users": [%q], "count": 1}]`, personID(author))
 	}
-	if random.IntN(20) == 0 {
-		b = fmt.Appendf(b, ",\n        \"edited\": {\"user\": %q, \"ts\": %q}", personID(author), ts(day, i*apart+1))
+	if random.IntN(20) == 0 || newEdit {
+		b = fmt.Appendf(b, ",\n        \"edited\": {\"user\": %q, \"ts\": %q}", personID(author), ts(day, edited))
 	}
 	return append(b, "\n    }"...)
 }

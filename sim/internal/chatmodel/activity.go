@@ -118,9 +118,7 @@ func (m *Model) subjectOf(e *Entry, msg *Message) *subject {
 		m.broken(ofAccounts, "the leader gives an entry an outdated activity as evidence", "entry", m.entryText(m.at.Index),
 			"changed", m.entryText(msg.activity.changed()), "got", fmt.Sprintf("%x", e.Evidence.Activity), "expected", fmt.Sprintf("%x", msg.stored))
 	}
-	s := &subject{m.Conversation(msg.Conversation), msg, *msg.activityAt(Now)}
-	s.reactions, s.emoji, s.followers = slices.Clone(s.reactions), slices.Clone(s.emoji), slices.Clone(s.followers)
-	return s
+	return m.presentSubject(msg)
 }
 
 // hasRead says that the leader has read a message as evidence. If not, it notes from when on the leader could have.

@@ -91,7 +91,7 @@ func (m *Model) followAlerts(cmd chat.Command) {
 		m.metIf(sub.Device.until != 0 && sub.waits(), coverage.SubscriberEnded)
 		return sub.Device.until != 0
 	})
-	if m.want.result.Code == chat.OK {
+	if m.want.result.Code == chat.OK && !m.want.unheard {
 		m.alertsAfter(cmd)
 	}
 	for _, sub := range m.push.subscriptions {

@@ -65,6 +65,11 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	case replica.ListConversations:
 		return m.listConversations(a, q, pos), true
 	case replica.ListRooms:
+		if q.Archived {
+			return m.listing(a, filter(m.rooms, func(v *Conversation) bool {
+				return v.archived.at(pos) && !v.IsGroup() && v.readableBy(a, pos) && v.ID > parseWhere(q.After).ID
+			}), q.Limit, pos), true
+		}
 		list := filter(m.rooms, func(v *Conversation) bool {
 			return v.Active(pos) && !v.IsGroup() && v.readableBy(a, pos) && v.key.at(pos) > lower(q.After)
 		})
@@ -98,7 +103,7 @@ func pageOf[T any](list []T, asked, usual, most int) (page []T, more bool) {
 }
 
 func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
-	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos), Topic: v.topic.at(pos), Private: v.Private}
+	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos), Topic: v.topic.at(pos), Private: v.privateAt(pos)}
 	s.Erased, s.RetentionSec = v.Erased(pos), int64(m.Retention(v, pos)/time.Second)
 	if s.First <= s.Last {
 		s.LastIndex = v.Messages[s.Last-1].Index
@@ -312,7 +317,7 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 		return false, nil, replica.BadSearch
 	}
 	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }), // the index may know them as rooms
-		filter(m.rooms, func(v *Conversation) bool { return v.Private && v.readableBy(a, pos) })...)
+		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
 	if a.guest.at(pos) { // it is in all that it may read
 		readable := func(v *Conversation) bool { return v.readableBy(a, pos) }
 		list = append(filter(a.directs, readable), filter(m.rooms, readable)...)

@@ -79,6 +79,7 @@ type Edit struct {
 
 	remover      *Account
 	authorErased bool
+	imported     bool
 }
 
 // At gives the message with the text that it has at a position.
@@ -160,7 +161,7 @@ func (v *Conversation) pair() [2]chat.UID {
 
 // readableBy is the rule of who may see a conversation at all.
 func (v *Conversation) readableBy(a *Account, pos uint64) bool {
-	return v.exists(pos) && !v.Deleted(pos) && !v.Importing(pos) && (!v.IsDirect() && !v.Private && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
+	return v.exists(pos) && !v.Deleted(pos) && !v.Importing(pos) && (!v.IsDirect() && !v.privateAt(pos) && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
 }
 
 // FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join,
@@ -173,7 +174,7 @@ func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
 }
 
 func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
-	if !v.Private {
+	if !v.privateAt(pos) {
 		return v.Erased(pos) + 1
 	}
 	if member := v.Member(a, pos); member != nil {
@@ -355,6 +356,7 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	v, by, unsend := m.Conversation(msg.Conversation), m.want.actor, edit.Body == ""
 	edit.Index = m.at.Index
+	m.outdateUpdate(v, msg)
 	m.metIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits, v.edited = append(msg.Edits, edit), cmp.Or(v.edited, m.at.Index)
 	if unsend && m.at.Level >= chat.Teams {

@@ -93,14 +93,10 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	v.erased.set(m.at.Index, through)
 	for _, member := range v.Members {
-		if member.delivered = max(member.delivered, through); member.read >= through {
-			continue
-		}
-		if member.read = through; member.older > 0 {
-			member.read, member.older = max(through, append(slices.Clip(member.own), v.Last()+1)[0]-1), 0
-		}
-		m.recount(member)
+		member.delivered = max(member.delivered, through)
+		m.passMark(member, through)
 	}
+	m.outdateUpdate(v, nil)
 	m.forgetErased(nil)
 }
 

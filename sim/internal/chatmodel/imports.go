@@ -19,7 +19,7 @@ const CustomEmoji = ":party:"
 type tie struct {
 	source  string
 	since   uint64
-	account *Account
+	account past[*Account]
 }
 
 // origin is what a conversation has that an import has begun.
@@ -29,6 +29,7 @@ type origin struct {
 	marks    []string // of the imported messages
 	threads  []uint64 // the roots of those that may get more replies
 	finished uint64   // by this entry
+	continuation
 }
 
 // Importing says that the conversation is hidden at a position, because its import is not finished.
@@ -58,7 +59,7 @@ func (m *Model) HasCredential(a *Account) bool {
 
 // importedAs finds the account that a source stands for, or gives nil.
 func (m *Model) importedAs(source string) *Account {
-	return cmp.Or(first(m.ties, func(t *tie) bool { return t.source == source }), &tie{}).account
+	return cmp.Or(first(m.ties, func(t *tie) bool { return t.source == source }), &tie{}).account.now()
 }
 
 // Imported finds the last conversation that was begun for a source, or gives nil.
@@ -78,7 +79,18 @@ func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) cha
 		return m.importAccount(c)
 	case chat.BeginImport:
 		return m.beginImport(c)
+	case chat.UpdateImport:
+		return m.updateImport(c)
+	case chat.NoteImport:
+		return refusal(when(c.Key == "", chat.BadImport))
+	case chat.AdjustImport:
+		return m.adjustImport(c)
+	case chat.RematchImport:
+		return m.rematchImport(c)
 	case chat.ImportMessage:
+		if c.Late.Update != 0 {
+			return chat.Result{Code: m.takeStep(e, c, got), Conversation: c.Conversation, Seq: c.Seq}
+		}
 		return chat.Result{Code: m.importMessage(e, c, got), Conversation: c.Conversation, Seq: c.Seq}
 	case chat.FinishImport:
 		r := m.finishImport(c)
@@ -114,7 +126,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 	default:
 		a = m.addImported(c)
 	}
-	m.ties = append(m.ties, &tie{c.Source, m.at.Index, a})
+	m.ties = append(m.ties, &tie{c.Source, m.at.Index, past[*Account]{{m.at.Index, a}}})
 	return chat.Result{UID: a.UID}
 }
 
@@ -184,10 +196,24 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		return chat.NoSuchFile
 	}
 	m.observer.Met(coverage.MessageImported)
-	m.at.Date, v.marks = c.Date, append(v.marks, c.Mark)
+	m.outdateUpdate(v, nil)
+	v.marks = append(v.marks, c.Mark)
 	v.threads = slices.DeleteFunc(v.threads, func(root uint64) bool { return c.EndsThread && root == c.Root })
 	v.threads = append(v.threads, when(c.OpensThread, []uint64{c.Seq})...)
-	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: max(c.Root, c.Quote), Placement: c.Placement})
+	msg := m.writeImported(v, author, c, max(c.Root, c.Quote), got)
+	for _, id := range ids {
+		m.observer.Met(coverage.FileImported)
+		f := m.File(id)
+		f.Owner, f.Message, f.named, msg.files = m.Account(c.Author), msg, m.at.Index, append(msg.files, f)
+		m.touchFile(f)
+	}
+	m.importActivities(e, v, c, got)
+	return chat.OK
+}
+
+func (m *Model) writeImported(v *Conversation, author *Account, c chat.ImportMessage, replyTo uint64, got *chat.Outcome) *Message {
+	m.at.Date = c.Date
+	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
 	msg := m.want.message
 	m.want.unheard, m.want.changed = true, nil
 	m.compareImported(msg, got)
@@ -197,14 +223,18 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 	} else if c.Edited || c.Body == "" {
 		msg.Edited, v.edited = m.at.Index, cmp.Or(v.edited, m.at.Index)
 	}
-	for _, id := range ids {
-		m.observer.Met(coverage.FileImported)
-		f := m.File(id)
-		f.Owner, f.Message, f.named, msg.files = m.Account(c.Author), msg, m.at.Index, append(msg.files, f)
-		m.touchFile(f)
+	return msg
+}
+
+func (m *Model) importReactions(own *subject, list []chat.ImportedReaction) {
+	for _, r := range list {
+		for _, uid := range r.By {
+			if by := m.Account(uid); !by.Erased(Now) && !slices.Contains(own.reactions, reaction{plainEmoji(r.Emoji), by}) {
+				own.emoji = append(own.emoji, when(len(own.reactors(r.Emoji)) == 0, []string{r.Emoji})...)
+				own.reactions = append(own.reactions, reaction{plainEmoji(r.Emoji), by})
+			}
+		}
 	}
-	m.importActivities(e, v, c, got)
-	return chat.OK
 }
 
 // compareImported looks at the row of the message, because the outcome tells nobody of it.
@@ -224,14 +254,7 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 // the thread from its last reply on.
 func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
 	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
-	for _, r := range c.Reactions {
-		for _, uid := range r.By {
-			if by := m.Account(uid); !by.Erased(Now) && !slices.Contains(own.reactions, reaction{plainEmoji(r.Emoji), by}) {
-				own.emoji = append(own.emoji, when(len(own.reactors(r.Emoji)) == 0, []string{r.Emoji})...)
-				own.reactions = append(own.reactions, reaction{plainEmoji(r.Emoji), by})
-			}
-		}
-	}
+	m.importReactions(own, c.Reactions)
 	subjects := []*subject{own}
 	if c.Root != 0 {
 		root := &subject{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
@@ -294,6 +317,7 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 		r = m.finishGroup(v, people, c.Archived)
 	}
 	if r.Code == chat.OK {
+		m.outdateUpdate(v, nil)
 		v.finished = m.at.Index
 		for _, member := range v.Members {
 			m.countChanged(member.Account, v.ID)
@@ -392,14 +416,14 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 		is = append(is, fmt.Sprintf("%q is account %d", a.Source, a.UID))
 	}
 	for _, t := range filter(m.ties, func(t *tie) bool { return t.since <= pos }) {
-		want = append(want, fmt.Sprintf("%q is account %d", t.source, t.account.UID))
+		want = append(want, fmt.Sprintf("%q is account %d", t.source, t.account.at(pos).UID))
 	}
 	for _, c := range site.Conversations {
 		is = append(is, fields(&c))
 	}
 	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Source != "" && v.exists(pos) && !v.Deleted(pos) }) {
 		c := chat.ImportedConversation{Source: v.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos), Messages: v.imported(pos)}
-		c.Public = !v.IsDirect() && !v.Private
+		c.Public = !v.IsDirect() && !v.privateAt(pos)
 		if c.Messages > 0 {
 			c.Mark = v.marks[c.Messages-1]
 		}

@@ -48,6 +48,7 @@ type Model struct {
 	programs      []*Program // by uid
 	tokens        []chat.InviteHash
 	ties          []*tie
+	updates       []*update
 
 	entries []*entry // by index, from 1; nil: it has no command
 
@@ -328,7 +329,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.setBotToken(by, c)
 	case chat.Post:
 		return m.storePost(e, c, got.Result)
-	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport:
+	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
+		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport:
 		return m.importCommand(e, c, got)
 	case chat.RecordExport:
 		m.want.action = "exported "

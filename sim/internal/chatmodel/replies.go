@@ -369,7 +369,10 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	})
 	authors := m.authorsMeant(d.Account, q.From, pos)
 	var hidden []chat.ConversationID
-	for _, v := range filter(m.rooms, func(v *Conversation) bool { return everywhere && v.exists(pos) && v.Importing(pos) && !v.Private }) {
+	for _, v := range filter(m.rooms, func(v *Conversation) bool {
+		wasPublic := v.madePrivate != 0 && v.privateAt(pos) && !v.Deleted(pos) && v.Member(d.Account, pos) == nil
+		return everywhere && v.exists(pos) && (v.Importing(pos) && !v.privateAt(pos) || wasPublic)
+	}) {
 		hidden = append(hidden, v.ID)
 	}
 	if len(r.Found.Hits) > 0 {

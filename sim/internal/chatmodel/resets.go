@@ -190,7 +190,7 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview,
 // overview leaves one account out of the owners, unless that is nil.
 func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
 	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil }),
-		Private: v.Private || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos), Importing: v.Importing(pos)}
+		Private: v.privateAt(pos) || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos), Importing: v.Importing(pos)}
 	for _, a := range m.owners(v, pos) {
 		if a != but && len(r.Owners) < 5 {
 			r.Owners = append(r.Owners, a.Name)

@@ -83,6 +83,17 @@ func (m *Model) wrote(member *Membership) {
 	m.recount(member)
 }
 
+// passMark moves a mark up to a number, and past the older own messages.
+func (m *Model) passMark(member *Membership, seq uint64) {
+	if member.read >= seq {
+		return
+	}
+	if member.read = seq; member.older > 0 {
+		member.read, member.older = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1), 0
+	}
+	m.recount(member)
+}
+
 // markRead moves a mark. gaveUp says that core has answered E_RETRY, which it may if the leader's count is of no use.
 func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, gaveUp bool) chat.Result {
 	member, code := m.membership(by, c.In)

@@ -18,6 +18,7 @@ type Channel struct {
 	Begin    chat.BeginImport
 	Messages []Exported
 	Finish   chat.FinishImport
+	Later    []Exported // the steps that a later export needs: amendments, and then at least one message
 }
 
 // Exported is a message of a channel. An importer may leave out its file, if the cluster's limits refuse that.

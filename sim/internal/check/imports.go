@@ -42,7 +42,9 @@ func (k *Checks) importApplied(a Applied) {
 			k.Ledger.passwords[uid] = []Password{{"", a.Entry.Index}}
 		}
 	case chat.ImportMessage:
-		if m.MessageOf(index) != nil {
+		if c.Late.Update != 0 {
+			k.stepApplied(a, c)
+		} else if m.MessageOf(index) != nil {
 			if _, walking := k.Ledger.Chat.Sweeps(); walking {
 				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d", index)
 			}
@@ -54,6 +56,28 @@ func (k *Checks) importApplied(a Applied) {
 		if v := m.Conversation(c.Conversation); v.Importing(index - 1) {
 			k.equalsExport(v)
 		}
+	}
+}
+
+// stepApplied tells the judge of a step that has made or edited a message, by that message's number.
+func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
+	m, index := k.Ledger.Model, uint64(a.Entry.Index)
+	if m.HasApplied(&c, index-1) {
+		return
+	}
+	if _, walking := k.Ledger.Chat.Sweeps(); walking {
+		k.fail(ofImports, "a step of an update is taken while the sweep for an erased account goes on\nit is entry %d", index)
+	}
+	msg, call := m.Conversation(c.Conversation).ImportedMessages()[c.Seq-1], describe.Call(c)
+	call.Kind, call.Dev, call.Dseq, call.Seq = lin.AdminImportLate, lin.Operator, importedFrom+index, msg.Seq
+	if c.Root != 0 {
+		call.Root = msg.ReplyTo
+	}
+	if c.Late.Amends {
+		call.Kind = lin.AdminImportEdit
+	}
+	if msg.Index == index || msg.At(index).Edited == index {
+		k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 	}
 }
 
@@ -100,7 +124,7 @@ func (k *Checks) batchAnswered(a Answer) {
 	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
 	i := slices.IndexFunc(q.List, func(msg chat.ImportMessage) bool {
 		refused := r.Class == session.Rejected && msg.Conversation == r.Result.Conversation && msg.Seq == r.Result.Seq
-		return refused || !m.Conversation(msg.Conversation).HasImported(msg.Seq, pos)
+		return refused || !m.HasApplied(&msg, pos)
 	})
 	switch _, decided := m.Decided(pos); {
 	case r.Class == session.Applied && i >= 0:

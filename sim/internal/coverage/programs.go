@@ -19,6 +19,9 @@ const (
 	ImportHidden     plan.Mark = "unfinished import hidden from a reader"
 	ImportAbandoned  plan.Mark = "unfinished import deleted"
 	ImportedChanged  plan.Mark = "imported message gets another text or activity"
+	LateImported     plan.Mark = "late message imported"
+	ImportAmended    plan.Mark = "imported message amended"
+	UpdateOutdated   plan.Mark = "step of an import comes after its update has ended"
 	HookCreated      plan.Mark = "webhook created"
 	HookRevoked      plan.Mark = "webhook revoked"
 	HookListed       plan.Mark = "webhook listed"
@@ -37,4 +40,5 @@ var programMarks = []plan.Mark{
 	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported, RoomImported, GroupImported,
 	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated, HookRevoked, HookListed,
 	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
+	LateImported, ImportAmended, UpdateOutdated,
 }

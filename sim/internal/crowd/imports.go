@@ -27,7 +27,9 @@ func (c *crowd) importAccounts(name string) {
 		if c.oneIn(4) {
 			cmd.Name, cmd.Existing = name, c.anyAccount().UID
 		}
-		c.operate(cmd)
+		if c.operate(cmd); c.model.Level() >= chat.Upkeep {
+			c.operate(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
+		}
 	}
 }
 
@@ -51,6 +53,7 @@ func (c *crowd) importConversation(name string) {
 	c.finishImport(v, !begin.Private)
 	c.importMessage(v, begin.Pair)
 	c.finishImport(v, true)
+	c.continueImport(name, v)
 	reader := c.memberOf(v)
 	c.do(reader, chat.React{In: chat.Where{ID: v.ID}, Seq: c.root(reader, v), Emoji: chatmodel.CustomEmoji})
 	c.look(reader, chat.Where{ID: v.ID})

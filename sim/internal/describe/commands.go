@@ -45,7 +45,8 @@ func Command(c chat.Command) string {
 		return notifyCommand(c)
 	case chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.Post:
 		return programCommand(c)
-	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport:
+	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
+		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport:
 		return importCommand(c)
 	case chat.SetProfile:
 		return fmt.Sprintf("set parts %03b of the profile to %+q", c.Parts, []string{c.Status, c.Title, c.DisplayName})
@@ -234,7 +235,18 @@ func importCommand(cmd chat.Command) string {
 		return fmt.Sprintf("import %q as the %s %q", c.Source, either(c.Existing == 0, roles[c.Role], "existing account"), c.Name)
 	case chat.BeginImport:
 		return fmt.Sprintf("begin to import %q as %q", c.Source, c.Name)
+	case chat.UpdateImport:
+		return either(c.End == 0, "open an update of imports", fmt.Sprint("end update ", c.End))
+	case chat.NoteImport:
+		return fmt.Sprintf("keep an importer's note %q", c.Key)
+	case chat.AdjustImport:
+		return fmt.Sprintf("make adjustment %d to the imported room %d, with account %d and %q", c.Op, c.Room, c.User, c.Text)
+	case chat.RematchImport:
+		return fmt.Sprintf("match %q with account %d", c.Source, c.UID)
 	case chat.ImportMessage:
+		if l := &c.Late; l.Update != 0 {
+			return fmt.Sprintf("step %d of update %d: %s imported message %d of conversation %d with %q", l.Step, l.Update, either(l.Amends, "amend", "add"), c.Seq, c.Conversation, c.Body)
+		}
 		return fmt.Sprintf("import %q as message %d of conversation %d", c.Body, c.Seq, c.Conversation)
 	case chat.FinishImport:
 		return fmt.Sprintf("finish the import of conversation %d as %s", c.Conversation, either(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))

@@ -145,7 +145,25 @@ func (d *workspaceDraft) addChannel() {
 	for range messages {
 		d.addMessage(ch, authors)
 	}
+	d.addLater(ch, authors)
 	d.Channels = append(d.Channels, ch)
+}
+
+// addLater draws what a later export has more.
+func (d *workspaceDraft) addLater(ch *chatmodel.Channel, authors []chat.UID) {
+	whole := &chatmodel.Channel{Begin: ch.Begin, Messages: slices.Clone(ch.Messages)}
+	for range d.r.LogUpTo(5) {
+		d.addMessage(whole, authors)
+	}
+	for i, x := range whole.Messages {
+		if x.FileName, x.Notice, x.Note = "", false, "a note"; i >= len(ch.Messages) {
+			ch.Later = append(ch.Later, x)
+		} else if d.r.UpTo(4) == 0 {
+			x.Late.Amends, x.Body = true, pick(d.r, "", "amended "+d.unique()+";")
+			x.Reactions = []chat.ImportedReaction{{Emoji: chatmodel.Emoji()[4], By: authors[:1]}}
+			ch.Later = append(ch.Later, x)
+		}
+	}
 }
 
 func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {

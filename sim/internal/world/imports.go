@@ -199,6 +199,8 @@ func (im *importer) next() {
 		im.sendBatch()
 	} else if ch := find(func(ch *importedChannel) bool { return !ch.Done }); ch != nil {
 		im.finish(ch)
+	} else if im.hasNews() {
+		im.update()
 	} else {
 		im.c.life++
 		im.running = false
@@ -255,7 +257,7 @@ func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.Impo
 	for _, r := range x.Reactions {
 		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: r.Emoji, By: im.translate(r.By...)})
 	}
-	if id := ch.files[x.Seq]; id != 0 {
+	if id := ch.files[x.Seq]; id != 0 && !x.Late.Amends {
 		msg.Body, msg.Files = chat.WithFiles(msg.Body, x.FileName), chat.FileIDsOf(id)
 	} else if x.FileName != "" {
 		msg.Body += chatmodel.WithoutFile

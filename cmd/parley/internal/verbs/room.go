@@ -55,19 +55,20 @@ owner. A name has up to 80 characters in any script, and no spaces.`
 }
 
 func listRoomsCommand(a *app.App) *cobra.Command {
-	var mine, all bool
+	var mine, all, archived bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if all {
 				return runSingle(cmd.Context(), a, listAllRooms)
 			}
-			return runSingle(cmd.Context(), a, listRooms(mine))
+			return runSingle(cmd.Context(), a, listRooms(mine, archived))
 		},
 	}
 	cmd.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
 	cmd.Flags().BoolVar(&all, "all", false, "for administrators: all rooms with their owners, private and archived ones too")
-	cmd.MarkFlagsMutuallyExclusive("mine", "all")
+	cmd.Flags().BoolVar(&archived, "archived", false, "the archived rooms that you may read")
+	cmd.MarkFlagsMutuallyExclusive("mine", "all", "archived")
 	return cmd
 }
 
@@ -75,7 +76,7 @@ func typedRooms(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if strings.TrimSpace(c.Rest) == "all" {
 		return d.Run(listAllRooms)
 	}
-	return d.Run(listRooms(false))
+	return d.Run(listRooms(false, false))
 }
 
 func (v roomVerb) command(a *app.App) *cobra.Command {
@@ -279,14 +280,16 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 	return err
 }
 
-func listRooms(mine bool) cluster.Job {
+func listRooms(mine, archived bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		var rooms []chat.Summary
 		if mine {
 			rooms, err = s.Conversations(ctx)
 			rooms = slices.DeleteFunc(rooms, func(c chat.Summary) bool { return !chat.IsRoom(c.Name) })
 		} else {
-			rooms, err = s.AllPages(ctx, func(last chat.Summary) replica.Query { return replica.ListRooms{After: last.Name} })
+			rooms, err = s.AllPages(ctx, func(last chat.Summary) replica.Query {
+				return replica.ListRooms{After: last.FullName(), Archived: archived}
+			})
 		}
 		width := nameColumns(rooms)
 		for _, c := range rooms {

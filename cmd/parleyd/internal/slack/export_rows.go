@@ -3,7 +3,6 @@ package slack
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -27,8 +26,10 @@ import (
 // exportRows is a private copy of a cluster's rows at one position. An export may take hours, and a read of the server's own store
 // for so long would hold up its checkpoints and purges.
 type exportRows struct {
+	home     *realnet.Home
 	cluster  string
 	position uint64
+	time     int64 // cluster time
 	state    *chat.State
 	store    *sqlite.Store
 }
@@ -43,21 +44,29 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(scratch, "store")
+	defer os.Remove(f.Name()) // only to make room: the caller removes scratch
+	defer f.Close()
 	snapshot, err := receiveSnapshot(ctx, data, f)
-	if err == nil {
-		end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
-		err = realnet.RestoreStore(dir, home, snapshot, func(offset uint64, n int) ([]byte, error) {
-			piece := make([]byte, n)
-			_, err := storage.Interruptible(ctx, f).ReadAt(piece, int64(offset))
-			return piece, err
-		})
-		end()
-	}
-	if err := errors.Join(err, f.Close(), os.Remove(f.Name())); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	rows := &exportRows{cluster: hex.EncodeToString(home.Cluster[:]), position: uint64(snapshot.Mark.Index), state: chat.New(chat.Settings{})}
+	return loadRows(ctx, filepath.Join(scratch, "store"), home, snapshot, func(offset uint64, n int) ([]byte, error) {
+		piece := make([]byte, n)
+		_, err := storage.Interruptible(ctx, f).ReadAt(piece, int64(offset))
+		return piece, err
+	})
+}
+
+// loadRows makes a store of a snapshot in dir.
+func loadRows(ctx context.Context, dir string, home *realnet.Home, snapshot replica.Snapshot, from replica.Pieces) (*exportRows, error) {
+	end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
+	err := realnet.RestoreStore(dir, home, snapshot, from)
+	if end(); err != nil {
+		return nil, err
+	}
+	rows := &exportRows{
+		home: home, cluster: hex.EncodeToString(home.Cluster[:]), position: uint64(snapshot.Mark.Index), time: int64(snapshot.Mark.Time), state: chat.New(chat.Settings{}),
+	}
 	if rows.store, err = sqlite.OpenWithProgress(ctx, dir, sqlite.Identity{}, replica.Catalogue()); err != nil {
 		return nil, err
 	}

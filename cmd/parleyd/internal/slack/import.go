@@ -1,4 +1,4 @@
-// Package slack has parleyd import and export, which read and write the format of Slack's exports.
+// Package slack has parleyd import and export, which read and write the format of Slack's exports, and parleyd room restore.
 package slack
 
 import (
@@ -30,6 +30,7 @@ type importFlags struct {
 	io                                cli.Stdio
 	data, match                       string
 	dryRun, json, download, noInvites bool
+	verify, yes, withDeleted          bool
 }
 
 // ImportCommand returns parleyd import.
@@ -44,11 +45,17 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 		Long: "slack imports people, channels, private and group conversations, threads, reactions, pins and files, with their\n" +
 			"authors and dates, through any server that runs. It checks the whole export first. People can chat meanwhile.\n\n" +
 			"It ends with a summary, and a personal invite for each new account. If it is interrupted, give the same command\n" +
-			"again: nothing is doubled. See docs/operating/import.md.",
-		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files",
+			"again: nothing is doubled. From feature level 8, a later export continues the same conversations.\n\n" +
+			"The summary is read back from the cluster, and says whether anything would be lost by closing Slack.\n" +
+			"See docs/operating/import.md.",
+		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files\n" +
+			"  parleyd import slack export.zip --verify",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || f.data == "" && !f.dryRun {
 				return cli.Usage("it is parleyd import %s", cmd.Use)
+			}
+			if f.verify && (f.dryRun || f.download) {
+				return cli.Usage("--verify only reads the cluster: leave out --dry-run and --download-files")
 			}
 			return f.run(cmd.Context(), args[0])
 		},
@@ -60,6 +67,9 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 	flags.StringVar(&f.match, "match", "", "`FILE` of people who have an account already; a line has their id, name or email in Slack, and the account's name")
 	flags.BoolVar(&f.download, "download-files", false, "fetch the files that the export only links to, from Slack's hosts")
 	flags.BoolVar(&f.noInvites, "no-invites", false, "make no personal invites, so that those of an earlier run stay good")
+	flags.BoolVar(&f.verify, "verify", false, "only compare the cluster with the export; exit with 1 if closing Slack would lose something")
+	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false, "also import the channels whose rooms were deleted here")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask, even if a private conversation has more readers here than in Slack")
 	from.AddCommand(slack)
 	return from
 }
@@ -70,6 +80,8 @@ type importResult struct {
 	DryRun bool `json:"dry_run"`
 	*slackimport.Report
 	Invites []personalInvite `json:"invites"`
+
+	onlyVerified bool
 }
 
 type personalInvite struct {
@@ -89,6 +101,12 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if progress.From(ctx) == nil && !f.dryRun {
 		options.Progress = f.logProgress()
 	}
+	options.Confirm = func(q slackimport.Question) error {
+		if _, terminal := cli.TerminalOf(f.io); !terminal && !q.Grave {
+			return nil
+		}
+		return confirm(ctx, f.io, q.Text, f.yes)
+	}
 	archive, err := slackarchive.Open(path)
 	if err != nil {
 		return refuseExport(ctx, path, err)
@@ -98,7 +116,9 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
+	var to slackimport.Cluster
 	if cluster != nil {
+		to = cluster
 		defer cluster.Close()
 	}
 	export, err := slackimport.Read(ctx, archive)
@@ -108,7 +128,9 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	defer admin.TellImportedAge(ctx, f.io, f.data)
 	result := importResult{V: 1, DryRun: f.dryRun, Invites: []personalInvite{}}
 	if f.dryRun {
-		result.Report, err = export.DryRun(ctx, site, options)
+		result.Report, err = export.DryRun(ctx, to, options)
+	} else if result.onlyVerified = f.verify; f.verify {
+		result.Report, err = export.Verify(ctx, to, options)
 	} else if result.Report, err = export.Import(ctx, cluster, options); err == nil && !f.noInvites {
 		result.Invites, err = f.invite(ctx, cluster, result.Accounts)
 	}
@@ -116,13 +138,33 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	case err != nil:
 		return f.explain(ctx, err)
 	case f.json:
-		return json.NewEncoder(f.io.Out).Encode(result)
+		err = json.NewEncoder(f.io.Out).Encode(result)
+	default:
+		err = result.print(f.io.Out, site.OpenAuth)
 	}
-	return result.print(f.io.Out, site.OpenAuth)
+	if err == nil && f.verify && len(result.Lost) > 0 {
+		return cli.Fail(cli.ExitNo, errors.New("the cluster does not have all of the export"), "the report names what is missing. Without --verify, the command adds what it can")
+	}
+	return err
+}
+
+// confirm shows a warning, and wants a yes.
+func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error {
+	if fmt.Fprintln(io.Err, warning+"."); yes {
+		return nil
+	}
+	if _, terminal := cli.TerminalOf(io); !terminal {
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation"), "add --yes to go on")
+	}
+	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
+	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {
+		err = cli.Fail(cli.ExitNo, errors.New("nothing was changed"), "")
+	}
+	return err
 }
 
 func (f *importFlags) options() (o slackimport.Options, err error) {
-	o.Erased = f.allErased
+	o.Erased, o.WithDeletedRooms = f.allErased, f.withDeleted
 	if f.download {
 		o.Download = http.DefaultTransport
 	}
@@ -201,6 +243,8 @@ func (f *importFlags) explain(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return cli.Fail(cli.ExitNo, errors.New("interrupted"), importGoesOn)
+	case errors.As(err, new(*cli.Error)):
+		return err
 	case importHint(err) != "":
 		return cli.Fail(cli.ExitNo, err, importHint(err))
 	case !isRefusal:

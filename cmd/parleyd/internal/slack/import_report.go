@@ -20,6 +20,9 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 		fmt.Fprintln(w, "A dry run: nothing was changed. An import would do the following.")
 		fmt.Fprintln(w)
 	}
+	if words := relationWords[r.Changes.Export]; words != "" {
+		fmt.Fprintf(w, "%s\n\n", words)
+	}
 	rows := [][]string{{"CONVERSATION", "KIND", "MESSAGES"}}
 	for _, c := range r.Conversations {
 		if c.Archived {
@@ -41,11 +44,35 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	for _, reason := range slices.Sorted(maps.Keys(r.Reasons)) {
 		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], reason.Words())
 	}
-	if r.Already > 0 {
+	if r.Already > 0 && !r.onlyVerified {
 		fmt.Fprintf(w, "Of the imported ones, %d were there already, from an earlier run.\n", r.Already)
 	}
-	r.printInvites(w, openAuth)
+	r.printVerdict(w)
+	if !r.onlyVerified {
+		r.printInvites(w, openAuth)
+	}
 	return w.Flush()
+}
+
+var relationWords = map[slackimport.Relation]string{
+	slackimport.LaterExport:    "This is a later export of a workspace that was imported before.",
+	slackimport.OlderExport:    "This export is older than one that was imported before. It only adds what is missing, and gives nobody access back.",
+	slackimport.OtherWorkspace: "This export is of another workspace than the one imported before. It gets accounts and rooms of its own.",
+}
+
+func (r importResult) printVerdict(w io.Writer) {
+	if c := r.Changes; !r.onlyVerified && c.Export != slackimport.FirstExport && c.Export != slackimport.OtherWorkspace {
+		fmt.Fprintf(w, "New: %s, %s, %s of reactions and pins, %s.\n",
+			overview.Count(c.Messages, "message"), overview.Count(c.Edits, "edit"), overview.Count(c.Reactions, "change"), overview.Count(c.Files, "file"))
+	}
+	switch {
+	case r.DryRun:
+		fmt.Fprintln(w, "After such an import:", r.Verdict())
+	case r.Verified:
+		fmt.Fprintln(w, "Read back from the cluster.", r.Verdict())
+	default:
+		fmt.Fprintln(w, "This server's version cannot read messages back. Upgrade it, and run this with --verify before you close Slack.")
+	}
 }
 
 type counted struct {
@@ -89,10 +116,10 @@ func (r importResult) printAccounts(w io.Writer) {
 func (r importResult) printFiles(w io.Writer) {
 	f := r.Files
 	fmt.Fprintln(w, "Files:", listCounts(counted{f.Imported, "imported"}, counted{f.AtSlack, "left at Slack"}, counted{f.External, "kept as links to other services"},
-		counted{f.Unavailable, "not available"}, counted{f.Earlier, "in messages of an earlier run"}))
+		counted{f.Unavailable, "not available"}, counted{f.Earlier, "in messages of an earlier run"}, counted{f.Missing, "not in the cluster"}))
 	switch {
-	case f.AtSlack > 0 && r.DryRun:
-		fmt.Fprintln(w, "  Messages keep only the names of files at Slack, unless you add --download-files. A later run cannot add them.")
+	case f.AtSlack > 0:
+		fmt.Fprintln(w, "  Messages keep only the names of files at Slack, unless you add --download-files. From feature level 8, a later run can add them.")
 	case f.AtSlack+f.Unavailable > 0:
 		fmt.Fprintln(w, "  Messages keep the names of the files that are not imported.")
 	}

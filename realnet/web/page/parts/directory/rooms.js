@@ -37,8 +37,10 @@ const renderListed = (c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b
   el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member'), c.guests && count(c.guests, 'guest')].filter(Boolean).join(' · '),
     c.topic && [' · ', renderPlain(c.topic, Infinity)])));
 
-// browseRooms fetches all rooms, so that its filter also finds those that it does not show yet.
-export function browseRooms() {
+export const browseRooms = () => listRooms(false);
+
+/** listRooms fetches all rooms, so that its filter also finds those that it does not show yet. @param {boolean} archived @returns {Promise<void>} */
+function listRooms(archived) {
   /** @type {{c: Received.Summary, text: string}[]} */
   const rooms = [];
   const [list, found, more, asking] = [el('ul.rows'), el('p.hint', { role: 'status' }), el('div'), el('div')];
@@ -66,17 +68,20 @@ export function browseRooms() {
       list.querySelector('a')?.click();
     },
   });
-  dialog('Rooms', el('div.buttons', !state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms, '.quiet'),
-    state.me.admin && button('Clean up', cleanRooms, '.quiet')), filter, found, list, more, asking);
+  const actions = archived ? button('Back', browseRooms) : [!state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms, '.quiet'),
+    hasLevel8() && button('Archived', () => listRooms(true), '.quiet'), state.me.admin && button('Clean up', cleanRooms, '.quiet')];
+  dialog(archived ? 'Archived rooms' : 'Rooms', el('div.buttons', actions), filter, found, list, more, asking);
   const isShown = thisDialog();
   return load(asking, async () => {
     for (let goesOn = true; goesOn && isShown();) {
-      const { listing } = await askNow({ listRooms: { after: rooms.at(-1)?.c.name, limit: 1000 } });
+      const last = rooms.at(-1)?.c;
+      const from = archived ? { archived, after: last && `${last.name}:${last.id}` } : { after: last?.name };
+      const { listing } = await askNow({ listRooms: { ...from, limit: 1000 } });
       rooms.push(...listing.conversations.map((c) => ({ c, text: plain(`${c.name} ${c.topic}`) })));
       goesOn = listing.more;
       draw();
     }
-    return null;
+    return archived && rooms.length === 0 && el('p.hint', 'There are none that you may read.');
   });
 }
 

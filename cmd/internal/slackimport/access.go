@@ -1,0 +1,329 @@
+package slackimport
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+)
+
+// Accounts and rooms follow what has changed in Slack since the last export. What people have changed here stays, and the report names
+// each difference. An older export changes nothing of this, and one of the same age gives back nothing that an import has taken.
+
+// change gives a command, if this run may, and reports what has come of it.
+func (r *run) change(cmd chat.Command, format string, args ...any) (done bool) {
+	text, why := fmt.Sprintf(format, args...), ""
+	switch {
+	case r.failed != nil:
+		return false
+	case !r.updates():
+		why = "that needs feature level 8"
+	case r.mode == verifying:
+		why = "an import would do that"
+	case r.mode == importing:
+		if did, err := r.operate(cmd); did.Code != chat.OK {
+			why = strings.TrimSpace(fmt.Sprint("the cluster answers ", did.Code, " ", did.Label))
+		} else if err != nil {
+			r.failed = fmt.Errorf("follow the export (%s): %w", text, err)
+			return false
+		}
+	}
+	if why != "" {
+		text = fmt.Sprintf("not done, because %s: %s", why, text)
+	}
+	r.report.adapt("access", "%s", text)
+	return why == ""
+}
+
+// keep writes a note, unless the changes that it tells of have failed.
+func (r *run) keep(key string, note any) {
+	if r.failed == nil {
+		r.failed = r.writeNote(key, note)
+	}
+}
+
+// follow comes before any new message, so that nobody reads one who has lost the right.
+func (r *run) follow() error {
+	if r.older {
+		r.nameStricter()
+		return nil
+	}
+	for _, who := range r.people.all {
+		if who.listed {
+			r.followAccount(who)
+		}
+	}
+	for _, t := range r.targets {
+		if t.earlier.Done && len(r.site.States) > 0 {
+			r.followRoom(t)
+		}
+	}
+	r.names = r.namesInTexts()
+	r.keep(r.workspaceKey(), workspaceNote{r.horizon, max(r.horizon, 1), r.workspace.Unnoted})
+	return r.failed
+}
+
+// nameStricter names where an older export gives less access. It may only seem older, because its last messages were deleted.
+func (r *run) nameStricter() {
+	for _, who := range r.people.all {
+		if account, lives := r.living[who.uid]; who.made && who.listed && who.isDeactivated() && lives && !account.Suspended {
+			r.report.adapt("access", "%s is deactivated in this older export, and stays active", who.name)
+		}
+	}
+	for _, t := range r.targets {
+		if t.from.kind != private {
+			continue
+		}
+		if t.earlier.Public {
+			r.report.adapt("access", "%s is private in this older export, and stays public", t.name)
+		}
+		listed := uidsOf(t.members)
+		for _, m := range t.now.Members {
+			if t.from.listsMembers() && !slices.Contains(listed, r.present(m.UID)) {
+				r.report.adapt("access", "%s: %s is no member in this older export, and stays", t.name, r.living[m.UID].Name)
+			}
+		}
+	}
+}
+
+func (r *run) followAccount(who *person) {
+	var was accountNote
+	noted := r.readNote(r.accountKey(who), &was) || !r.unnoted
+	account, lives := r.living[who.uid]
+	now := accountNote{Guest: who.listedRole == chat.AsGuest, Deactivated: who.isDeactivated(), Suspended: was.Suspended}
+	ours := !who.existing && !account.Admin
+	switch {
+	case !who.role.Lives():
+		if who.mayRematch && !now.Deactivated {
+			r.report.adapt("access", "%s is active in Slack now, but was imported as somebody who had left: invite them, and import again with --match", who.name)
+		}
+		return
+	case !who.made || !lives:
+	case now.Deactivated && account.Suspended:
+	case now.Deactivated && (was.Deactivated || !ours):
+		r.report.adapt("access", "%s is deactivated in Slack, but keeps the access that was given in Parley. To end it: parleyd user suspend %[1]s", who.name)
+	case now.Deactivated:
+		r.keep(r.accountKey(who), accountNote{Guest: was.Guest, Suspended: true}) // a run that is killed now must not forget who did it
+		now.Suspended = r.change(chat.Suspend{Name: who.name}, "%s is suspended: deactivated in Slack", who.name)
+	case account.Suspended && was.Suspended && r.newer:
+		now.Suspended = !r.change(chat.Resume{Name: who.name}, "%s is resumed: active in Slack again", who.name)
+	case account.Suspended:
+		r.report.adapt("access", "%s is active in Slack, but stays suspended", who.name)
+	default:
+		now.Suspended = false
+	}
+	switch {
+	case now.Deactivated:
+		now.Guest = now.Guest || was.Guest
+	case !who.made || !lives || who.existing || account.Bot || now.Guest == account.Guest:
+	case ours && (noted && now.Guest != was.Guest || !noted && account.Unclaimed) && (now.Guest || r.newer):
+		if r.change(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in Slack", who.name, roleWords[who.listedRole]) {
+			who.role = who.listedRole
+		}
+	default:
+		r.report.adapt("access", "%s is a %s in Slack, but stays a %s", who.name, roleWords[who.listedRole], roleWords[who.role])
+		now.Guest = now.Guest || was.Guest
+	}
+	r.keep(r.accountKey(who), now)
+}
+
+// noteOf is what the export says of a conversation.
+func (p *plan) noteOf(t *target) roomNote {
+	note := t.note
+	topic, _ := p.topicOf(t)
+	note.Name, note.Topic, note.Archived = t.wanted, sumOf(topic), bool(t.from.record.Archived)
+	note.Members = uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() && t.kind > group }))
+	return note
+}
+
+// guessRoomNote is for a room that was imported without notes. People's changes to its name, topic and state leave notices.
+func (p *plan) guessRoomNote(t *target) roomNote {
+	note := p.noteOf(t)
+	if !t.now.Used {
+		note.Topic, note.Archived = sumOf(t.now.Topic), t.now.Archived && (note.Archived || p.newer)
+		if !strings.HasPrefix(t.name, t.wanted+"-slack") {
+			note.Name = t.name
+		}
+	}
+	note.Members = nil
+	for _, m := range t.now.Members {
+		if !m.Added && t.name != chat.General {
+			note.Members = append(note.Members, m.UID)
+		}
+	}
+	_, last := spanOf(t.earlier.Mark)
+	for _, who := range t.members { // those who may have left here count as known
+		mayHaveLeft := t.now.Used && !t.earlier.Public || t.earlier.Public && !p.living[who.uid].Unclaimed
+		if mayHaveLeft && who.former == 0 && uint64(who.uid) < uint64(t.id) && t.from.joinedAt[who.id] <= max(last, p.workspace.Unnoted) {
+			note.Members = append(note.Members, who.uid)
+		}
+	}
+	return note
+}
+
+func (r *run) followRoom(t *target) {
+	if !t.noted {
+		t.note = r.guessRoomNote(t)
+	}
+	now := r.noteOf(t)
+	if chat.IsRoom(t.earlier.Name) {
+		r.followMembers(t, &now)
+		r.followSettings(t, &now)
+	} else if t.earlier.Name != "" {
+		for _, who := range t.members {
+			if _, is := r.memberOf(t, who.uid); !is && who.role.Lives() {
+				r.report.adapt("access", "%s is in %s in Slack, but cannot be added to the group %s", who.name, t.from.title(), t.earlier.Name)
+			}
+		}
+	}
+	t.note = now
+	r.keep(t.key(), now)
+}
+
+func (r *run) adjust(t *target, op chat.AdjustOp, user chat.UID, text, deed string) bool {
+	return r.change(chat.AdjustImport{Op: op, Room: t.id, User: user, Text: text}, "%s: %s", t.name, deed)
+}
+
+// present gives the account that stands for somebody after all matches.
+func (p *plan) present(uid chat.UID) chat.UID { return cmp.Or(p.rematched[uid], uid) }
+
+func (p *plan) memberOf(t *target, uid chat.UID) (chat.ImportedMember, bool) {
+	if i := slices.IndexFunc(t.now.Members, func(m chat.ImportedMember) bool { return p.present(m.UID) == uid }); i >= 0 {
+		return t.now.Members[i], true
+	}
+	return chat.ImportedMember{}, false
+}
+
+// listsMembers is false if the export does not tell them. Slack lists none for an archived channel.
+func (c *conversation) listsMembers() bool {
+	return c.record.Members != nil && (len(c.record.Members) > 0 || !bool(c.record.Archived))
+}
+
+func (r *run) followMembers(t *target, now *roomNote) {
+	known := map[chat.UID]bool{}
+	for _, uid := range t.note.Members {
+		known[r.present(uid)] = true
+	}
+	for _, who := range t.members {
+		switch _, is := r.memberOf(t, who.uid); {
+		case is || !who.role.Lives() || who.isDeactivated() || t.name == chat.General && !who.made && who.role == chat.AsMember && !who.existing:
+		case known[who.uid]:
+			r.report.adapt("access", "%s: %s is a member in Slack, and stays out here", t.name, who.name)
+		case slices.Contains(t.note.Removed, who.uid) && !r.newer:
+			r.report.adapt("access", "%s: %s stays out, because another export of the same age says so", t.name, who.name)
+			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
+		case !r.adjust(t, chat.AdjustAddMember, who.uid, "", who.name+" is added, as in Slack"):
+			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
+		}
+	}
+	if !t.from.listsMembers() {
+		now.Members = slices.Compact(slices.Sorted(slices.Values(append(now.Members, t.note.Members...))))
+		return
+	}
+	for _, m := range t.now.Members {
+		uid, closed := r.present(m.UID), t.from.kind != public && t.name != chat.General
+		switch name := r.living[uid].Name; {
+		case slices.Contains(now.Members, uid):
+		case !m.Added && (known[uid] || closed):
+			r.adjust(t, chat.AdjustRemoveMember, uid, "", name+" is removed, as in Slack")
+		case closed:
+			r.report.adapt("access", "%s: %s is no member in Slack, but was added in Parley, and stays", t.name, name)
+		}
+	}
+	for _, uid := range t.note.Members {
+		if uid = r.present(uid); !slices.Contains(now.Members, uid) && !slices.Contains(now.Removed, uid) {
+			now.Removed = append(now.Removed, uid)
+		}
+	}
+}
+
+func (r *run) followSettings(t *target, now *roomNote) {
+	was := &t.note
+	switch {
+	case t.from.kind == public && t.kind != public:
+		r.report.adapt("access", "%s is public in Slack, but stays private", t.name)
+	case t.from.kind != public && t.kind == public && r.adjust(t, chat.AdjustMakePrivate, 0, "", "it becomes private, as in Slack"):
+		t.kind = private
+	}
+	if was.Archived && !now.Archived && t.now.Archived && !(r.newer && r.adjust(t, chat.AdjustReopen, 0, "", "it is reopened, as in Slack")) {
+		t.archived, now.Archived = true, true
+	}
+	if now.Name != was.Name && t.from.kind > group && !t.later && t.name == was.Name &&
+		r.adjust(t, chat.AdjustName, 0, now.Name, "it is renamed to "+now.Name+", as in Slack") {
+		t.name = now.Name
+	}
+	switch topic, _ := r.topicOf(t); {
+	case topic == t.now.Topic:
+	case sumOf(t.now.Topic) == was.Topic:
+		r.adjust(t, chat.AdjustTopic, 0, topic, "it gets its new topic from Slack")
+	case topic != "":
+		r.report.adapt("topic", "%s keeps the topic that it has in Parley. In Slack it is %q", t.name, topic)
+	}
+	switch {
+	case now.Archived && !t.now.Archived && (was.Archived || t.now.Used):
+		r.report.adapt("access", "%s is archived in Slack, but stays open, because people use it here", t.name)
+		t.archived = false
+	case now.Archived && !t.now.Archived:
+		t.archived = r.adjust(t, chat.AdjustArchive, 0, "", "it is archived, as in Slack")
+	case !now.Archived && !was.Archived && t.now.Archived && (t.earlier.Public || len(t.now.Members) > 0):
+		r.report.adapt("access", "%s is open in Slack, but stays archived", t.name)
+		t.archived = true
+	}
+}
+
+// joinMain lets newcomers join the workspace's main channel. It does so once, so an administrator can turn that off.
+func (r *run) joinMain() error {
+	for _, t := range r.targets {
+		if bool(t.from.record.General) && t.kind == public && !t.later && !t.archived && t.name != chat.General && !t.note.AutoJoin && !r.foreign && !r.older {
+			t.note.AutoJoin = r.change(chat.SetRoomOption{Room: chat.Where{ID: t.id}, Option: chat.AutoJoin, On: true}, "%s: newcomers join it, as in Slack", t.name)
+			r.keep(t.key(), t.note)
+		}
+	}
+	return r.failed
+}
+
+// newReaders names those who would read a private conversation here, and cannot in Slack.
+func (p *plan) newReaders(t *target) (names []string) {
+	if !t.earlier.Done || t.from.kind == public {
+		return nil
+	}
+	if t.earlier.Public && (p.older || chat.Key(t.name) == chat.General) {
+		return []string{"everybody"}
+	}
+	listed := uidsOf(t.members)
+	for _, m := range t.now.Members {
+		if (m.Added || t.kind == group && t.from.listsMembers()) && !slices.Contains(listed, p.present(m.UID)) {
+			names = append(names, p.living[m.UID].Name)
+		}
+	}
+	return names
+}
+
+// handOver gives the rooms of an account that a match has replaced to the matched one, and deletes it.
+func (r *run) handOver(who *person) error {
+	if !r.living[who.former].Unclaimed {
+		return nil
+	}
+	r.report.adapt("account", "%s gets the conversations of %s, which is deleted. Its messages in rooms keep that name", who.name, who.formerName)
+	if r.mode != importing {
+		return nil
+	}
+	for i, c := range r.site.Conversations {
+		for _, m := range r.site.States[i].Members {
+			if m.UID != who.former || !chat.IsRoom(c.Name) {
+				continue
+			}
+			add := chat.AdjustImport{Op: chat.AdjustAddMember, Room: c.ID, User: who.uid}
+			if m.Owner {
+				add.Op = chat.AdjustAddOwner
+			}
+			if _, err := r.operate(add); err != nil {
+				return fmt.Errorf("add it to %s: %w", c.Name, err)
+			}
+		}
+	}
+	_, err := r.operate(chat.DeleteUser{Name: who.formerName, UID: who.former})
+	return err
+}

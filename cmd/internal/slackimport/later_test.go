@@ -1,0 +1,243 @@
+package slackimport
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
+)
+
+type way func(*Export, context.Context, Cluster, Options) (*Report, error)
+
+func (c *cluster) runs(run way, x export, o Options) *Report {
+	c.t.Helper()
+	read, err := x.read()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	r, err := run(read, context.Background(), c, o)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return r
+}
+
+var (
+	ops   = chat.Where{Name: "#ops"}
+	asAda = Options{Matches: []Match{{Slack: "U1", Account: "ada"}}}
+)
+
+// team is an export of ada, bob and cy, with some records in #ops.
+func team(records ...string) export {
+	return export{
+		"users.json":    `[{"id":"U1","team_id":"T1","name":"ada"},{"id":"U2","team_id":"T1","name":"bob"},{"id":"U3","team_id":"T1","name":"cy"}]`,
+		"channels.json": `[{"id":"C1","name":"ops","creator":"U1","members":["U1","U2"]}]`,
+	}.with("C1/1970-01-01.json", records...)
+}
+
+func (x export) with(name string, records ...string) export {
+	x = maps.Clone(x)
+	x[name] = "[" + strings.Join(records, ",") + "]"
+	return x
+}
+
+func record(second int, user, text string, more ...string) string {
+	return fmt.Sprintf(`{"ts":"%d.0","user":%q,"text":%q%s}`, second, user, text, strings.Join(append([]string{""}, more...), ","))
+}
+
+func wantNone(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if strings.Contains(text, part) {
+			t.Errorf("%q is in\n%s", part, text)
+		}
+	}
+}
+
+// afterTrial runs a test on clusters of level 8 that have imported an export, at level 7 and at level 8. Device 1 is ada's.
+func afterTrial(t *testing.T, x export, o Options, test func(*testing.T, *cluster)) {
+	for _, level := range []uint8{chat.Teams, chat.Upkeep} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			c := newClusterAt(t, level)
+			c.does(1, chat.Signup{Name: "ada"})
+			c.imports(x, o)
+			c.apply(0, chat.Raise{Level: chat.NewestLevel})
+			test(t, c)
+		})
+	}
+}
+
+const newEdit = `"edited":{"ts":"50.0"}`
+
+// What people have edited or taken back stays so, also if they do it after the importer has read it.
+func TestChangesInParleyStay(t *testing.T) {
+	trial := team(record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U2", "c", `"reactions":[{"name":"+1","users":["U1"]}]`))
+	later := team(record(1, "U1", "a2", newEdit), record(2, "U1", "b2", newEdit), record(3, "U2", "c2", newEdit, `"reactions":[{"name":"+1","users":["U1","U2"]}]`))
+	afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
+		c.does(1, chat.Edit{In: ops, Seq: 1, Body: "mine"}, chat.React{In: ops, Seq: 3, Emoji: "👍", Remove: true})
+		c.meanwhile = func() {
+			c.does(1, chat.Unsend{In: ops, Seq: 2})
+			c.meanwhile = func() { c.does(1, chat.React{In: ops, Seq: 3, Emoji: "🎉"}) }
+		}
+		wantAll(t, c.imports(later, asAda).shown(), "3 = 2 + 1 map[erased:1]", "1 message edited in both places")
+		c.imports(trial, asAda)
+		wantAll(t, c.shown(), `1000: "mine"`, `2000: ""`, `3000: "c2", edited, 🎉[ada], 👍[bob]`+"\n")
+	})
+}
+
+// Neither expired messages nor a deleted room come back by themselves.
+func TestErasedStaysErased(t *testing.T) {
+	trial := []string{record(1, "U1", "old"), record(2, "U1", "young")}
+	later := team(append(trial, record(3, "U2", "reply", `"thread_ts":"1.0"`))...)
+	afterTrial(t, team(trial...), asAda, func(t *testing.T, c *cluster) {
+		id := c.s.ImportSite().Conversations[0].ID
+		c.Operate(t.Context(), chat.SetRetention{Room: id, Seconds: 1})
+		c.apply(0, chat.ExpireMessages{Items: []chat.Expiry{{Conversation: id, Through: 1, Time: -2e9}}})
+		for range 2 {
+			wantAll(t, c.imports(later, asAda).shown()+c.shown(), "3 = 2 + 1", `4 bob at 3000: "reply", to 3`)
+			wantNone(t, c.shown(), "old", "  5 ")
+		}
+		c.Operate(t.Context(), chat.DeleteRoom{Room: id, Name: "#ops"})
+		wantAll(t, c.imports(later, asAda).shown(), "3 = 0 + 3", "was deleted in Parley")
+		wantAll(t, c.imports(later, Options{WithDeletedRooms: true}).shown(), "3 = 3 + 0")
+	})
+}
+
+// Access follows the later export, after a question about the reader whom Parley has added. The older export gives nothing back.
+func TestAccessFollowsTheLaterExport(t *testing.T) {
+	trial := team(record(1, "U1", "a"))
+	later := team(record(2, "U1", "b")).with("channels.json", `{"id":"C1","name":"board","is_private":true,"topic":"new","members":["U1","U3"]}`)
+	later["users.json"] = strings.NewReplacer(`"bob"`, `"bob","deleted":true`, `"cy"`, `"cy","is_restricted":true`).Replace(later["users.json"])
+	afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
+		c.does(2, chat.Signup{Name: "eve"}, chat.ChangeRoom{Op: chat.JoinRoom, Room: ops})
+		before := c.index
+		_, err := c.try(later, Options{Confirm: func(q Question) error { return errors.New(fmt.Sprint(q)) }})
+		planned := c.runs((*Export).DryRun, later, Options{})
+		if wantAll(t, fmt.Sprint(err), "can also be read by eve true"); c.index != before {
+			t.Error("a refusal or a dry run has changed something")
+		}
+		r := c.imports(later, Options{})
+		if planned.Verified = true; r.Accounts[1].Unclaimed || !cmp.Equal(planned, r) {
+			t.Errorf("%+v\n%s", r.Accounts, cmp.Diff(planned, r))
+		}
+		after := c.shown()
+		wantAll(t, after+r.shown(), "bob: member, suspended", "cy: guest", "#board [ada cy eve], owners [ada], private, topic new", "eve is no member in Slack")
+		if r := c.imports(trial, Options{}); r.Changes != (Changes{Export: OlderExport}) || c.shown() != after {
+			t.Errorf("%+v\n%s", r.Changes, c.shown())
+		}
+		c.does(1, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "cy"})
+		c.Operate(t.Context(), chat.Resume{Name: "bob"})
+		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, and stays out", "bob: member\n", "#board [ada eve]")
+	})
+}
+
+// A match that was forgotten still gives rooms, groups and direct conversations to the right account.
+func TestForgottenMatch(t *testing.T) {
+	x := team(record(1, "U1", "a")).with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", record(2, "U1", "two")).
+		with("mpims.json", `{"id":"G1","members":["U1","U2","U3"]}`).with("G1/1970-01-01.json", record(3, "U1", "three"))
+	_, err := inUse(t).try(x, Options{Confirm: func(q Question) error { return errors.New(q.Text) }})
+	wantAll(t, fmt.Sprint(err), "becomes ada-2")
+	afterTrial(t, x, Options{}, func(t *testing.T, c *cluster) {
+		c.imports(x, asAda)
+		after := c.shown()
+		wantAll(t, after, "ada-2: deleted", "#ops [ada bob], owners [ada]", "direct [ada bob]\n  1 ada at", "ada,bob,cy [ada bob cy]\n  1 ada at")
+		if r := c.imports(x, Options{}); r.Already != 3 || c.shown() != after {
+			t.Error(r.shown(), c.shown())
+		}
+	})
+}
+
+// Rooms that level 7 has split go on, and a third author does not stop a direct conversation.
+func TestSplitConversationsGoOn(t *testing.T) {
+	c, records := newClusterAt(t, chat.Teams), []string{record(1, "U1", "a"), record(2, "U1", "b"), record(3, "U1", "c", `"thread_ts":"2.0"`), record(4, "U1", "d")}
+	direct := func(x export, records ...string) export {
+		return x.with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", records...)
+	}
+	c.imports(direct(team(records[0]), records[0]), Options{})
+	c.imports(team(records[:2]...), Options{})
+	c.apply(0, chat.Raise{Level: chat.NewestLevel})
+	c.imports(direct(team(records...), record(5, slackbot, "reminder"), record(6, slackbot, "", `"room":{"created_by":"U2"}`)), Options{})
+	wantAll(t, c.shown(), `2 ada at 4000: "d"`, `2 ada at 3000: "c", to 1`, `2 bob at 6000: "A huddle"`, `1 slackbot (bot) at 5000`)
+}
+
+// An edit may need more parts than the message had, or fewer.
+func TestEditChangesTheParts(t *testing.T) {
+	long := strings.Repeat("word ", 45) + "end"
+	later := team(record(1, "U1", "short", newEdit), record(2, "U1", long, newEdit, `"thread_ts":"1.0"`))
+	afterTrial(t, team(record(1, "U1", long), record(2, "U1", "b", `"thread_ts":"1.0"`)), asAda, func(t *testing.T, c *cluster) {
+		wantAll(t, c.imports(later, asAda).Verdict()+c.shown(), "Nothing", `1 ada at 1000: "short"`, `2 ada at 1000: "…"`, `4 ada at 2000: "word word word word word end", edited, to 1`)
+	})
+}
+
+// Verify counts only what is there, and names all else.
+func TestVerifyNamesWhatIsMissing(t *testing.T) {
+	forward := `"attachments":[{"is_msg_unfurl":true,"from_url":"x","text":"quoted","files":[{"id":"F1","name":"f"}]}]`
+	later := team(record(1, "U1", "a2", newEdit), record(2, "U1", "b", forward), record(3, "U1", "<https://t.slack.com/archives/C1/p1000000>")).
+		with("canvases.json", `{"id":"F2","title":"Handbook"}`).with("attachments/F1-f")
+	afterTrial(t, team(record(1, "U1", "a"), record(2, "U1", "b", forward)), asAda, func(t *testing.T, c *cluster) {
+		before := c.index
+		r := c.runs((*Export).Verify, later, asAda)
+		wantAll(t, r.shown()+r.Verdict(), "3 = 2 + 1", `"Handbook"`, "Closing Slack would lose 1 message, 1 changed message, 1 file, 1 canvas.")
+		if c.index != before {
+			t.Error("it has changed something")
+		}
+		wantAll(t, c.imports(later, asAda).Verdict()+c.shown(), "would lose 1 canvas.", `"b\n> quoted\n[file: f]", bytes []`, `p1000000", to 1`)
+	})
+}
+
+// Another workspace with the same ids gets rooms of its own, and newcomers join only the first one's main channel.
+func TestOtherWorkspace(t *testing.T) {
+	c, x := newCluster(t), team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"all","is_general":true,"members":["U1"]}`)
+	c.imports(x, Options{})
+	x["users.json"] = strings.ReplaceAll(x["users.json"], "T1", "T2")
+	r := c.imports(x, Options{})
+	c.does(1, chat.Signup{Name: "eve"})
+	wantAll(t, string(r.Changes.Export)+c.shown(), "other_workspace", " eve]\n  1 ada at", "#all-slack [ada-2]\n")
+}
+
+// Folders in a code page are read, or the export is refused. Other formats of slackdump get a hint.
+func TestOddZips(t *testing.T) {
+	for file, want := range map[string]string{
+		"\x94fen/1970-01-01.json": "1 read", "\xf6fen/1970-01-01.json": "1 read", "\xffen/1970-01-01.json": "garbled", "C012345678.json": "slackdump convert",
+	} {
+		var b bytes.Buffer
+		w := zip.NewWriter(&b)
+		for name, text := range (export{"users.json": "[]"}).with("channels.json", `{"id":"C1","name":"öfen"}`).with(file, record(1, "U1", "a")) {
+			to, _ := w.Create(name)
+			io.WriteString(to, text)
+		}
+		w.Close()
+		var x *Export
+		archive, err := slackarchive.FromZip(bytes.NewReader(b.Bytes()), int64(b.Len()))
+		if err == nil {
+			x, err = Read(t.Context(), archive)
+		}
+		if fault, refused := errors.AsType[*slackarchive.Error](err); refused {
+			wantAll(t, fault.Text+fault.Hint, want)
+		} else {
+			wantAll(t, fmt.Sprint(x.report.Read, " read"), want)
+		}
+	}
+}
+
+// Any bytes are some note, which keeps its form.
+func FuzzMessageNote(f *testing.F) {
+	f.Add((&messageNote{ts: 5, parts: 1, given: []uint32{7}}).encode())
+	f.Fuzz(func(t *testing.T, text string) {
+		n := decodeNote(text)
+		if again := decodeNote(n.encode()); again.encode() != n.encode() || !slices.Equal(again.given, n.given) {
+			t.Errorf("%+v became %+v", n, again)
+		}
+	})
+}

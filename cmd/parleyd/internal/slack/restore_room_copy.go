@@ -1,0 +1,135 @@
+package slack
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/progress"
+)
+
+// roomCopy writes a room of a backup into a hidden one. Each message keeps its cluster time, so retention goes on as if the room had stayed.
+type roomCopy struct {
+	*roomRestore
+	to      chat.ImportedConversation // as an earlier run has left it. A mark is the message's number in the backup
+	skipped uint64                    // the first messages, which retention has erased or would
+	replies map[uint64]uint64         // that are still to come, by root
+	missing []string                  // names of files
+
+	batch []chat.ImportMessage
+	bytes int
+}
+
+func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record string, owners []chat.UID) error {
+	var did chat.Result
+	var err error
+	operate := func(cmd chat.Command) {
+		if err == nil {
+			ctx, stop := context.WithTimeout(ctx, restoreCallTime)
+			defer stop()
+			did, err = c.cluster.Operate(ctx, cmd)
+		}
+	}
+	operate(begin)
+	c.to.ID = did.Conversation
+	rooms, _ := c.then.state.AllRooms(c.room.ID-1, 1)
+	operate(chat.AdjustImport{Op: chat.AdjustRecordRestore, Room: c.to.ID, Text: record})
+	operate(chat.SetRetention{Room: c.to.ID, Seconds: rooms[0].RetentionSec})
+	if err == nil {
+		err = c.copyMessages(ctx, cmp.Or(rooms[0].RetentionSec, c.now.state.RetentionSec()))
+	}
+	operate(chat.FinishImport{Conversation: c.to.ID, Name: begin.Name, Topic: c.room.Topic, Members: owners, Owners: owners})
+	return err
+}
+
+func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
+	c.skipped = c.room.First - 1
+	if last, err := strconv.ParseUint(c.to.Mark, 10, 64); err == nil {
+		c.skipped, retentionSec = last-c.to.Messages, 0
+	}
+	line := progress.From(ctx)
+	defer line.Start("restoring messages", int64(c.room.Last-c.skipped), progress.Items)()
+	for from := c.skipped + 1; from <= c.room.Last; from += exportPage {
+		page, err := c.then.state.ReadMessages(c.room.ID, from, min(from+exportPage-1, c.room.Last), c.then.fetch)
+		for i := 0; i < len(page) && err == nil; i++ {
+			if m := &page[i]; m.Seq == c.skipped+1 && retentionSec > 0 && m.Time <= c.now.time-retentionSec*int64(time.Second) {
+				c.skipped++
+			} else {
+				err = c.add(ctx, m)
+			}
+		}
+		if line.Add(int64(len(page))); err != nil {
+			return err
+		}
+	}
+	return c.flush(ctx)
+}
+
+func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
+	msg := c.now.state.WithoutErased(chat.ImportMessage{
+		Conversation: c.to.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date, Time: max(m.Time, 1),
+		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions, PinnedBy: m.PinnedBy,
+	})
+	switch {
+	case m.ReplyTo <= c.skipped: // a reply whose root has expired joins the room itself
+	case m.Placement == chat.InConversation || c.replies[m.ReplyTo] == 0:
+		msg.Quote = m.ReplyTo - c.skipped
+	default:
+		c.replies[m.ReplyTo]--
+		msg.Root, msg.Placement, msg.EndsThread = m.ReplyTo-c.skipped, m.Placement, c.replies[m.ReplyTo] == 0
+	}
+	if msg.OpensThread {
+		c.replies[m.Seq] = m.Replies
+	}
+	if msg.Seq <= c.to.Messages {
+		return nil
+	}
+	if m.Files != nil && msg.Body != "" {
+		if err := c.upload(ctx, m, &msg); err != nil {
+			return err
+		}
+	}
+	if c.batch, c.bytes = append(c.batch, msg), c.bytes+msg.Size(); msg.Files == "" && len(c.batch) < replica.MaxImportMessages && c.bytes < replica.MaxImportBytes/2 {
+		return nil
+	}
+	return c.flush(ctx)
+}
+
+func (c *roomCopy) upload(ctx context.Context, m *chat.ExportedMessage, msg *chat.ImportMessage) error {
+	var ids []chat.FileID
+	var stored, missing []string
+	for _, f := range m.Files.List {
+		lacking, err := backupfiles.Copy(ctx, "restoring a file", []chat.File{f}, c.files, func(ctx context.Context, f chat.File, from io.Reader) error {
+			made, err := c.cluster.Upload(ctx, uint64(f.ID), f.Name, f.Size, from)
+			if err == nil {
+				ids, stored = append(ids, made.ID), append(stored, made.Name)
+			}
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("store the file %q: %w", f.Name, err)
+		}
+		if len(lacking) > 0 {
+			missing = append(missing, f.Name)
+		}
+	}
+	c.missing = append(c.missing, missing...)
+	msg.Body, msg.Files = chat.WithFiles(m.Text(), append(missing, stored...)...), chat.FileIDsOf(ids...)
+	return nil
+}
+
+func (c *roomCopy) flush(ctx context.Context) error {
+	ctx, stop := context.WithTimeout(ctx, restoreCallTime)
+	defer stop()
+	did, err := c.cluster.Messages(ctx, c.batch)
+	if c.batch, c.bytes = nil, 0; err != nil {
+		return fmt.Errorf("restore message %d: %w", did.Seq+c.skipped, err)
+	}
+	return nil
+}

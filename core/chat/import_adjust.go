@@ -1,0 +1,186 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// AdjustImport makes an imported room follow a later export. It leaves no notice. If that is so already, nothing happens.
+type AdjustImport struct {
+	Op   AdjustOp
+	Room ConversationID
+	User UID    // for the first three
+	Text string // the name, the topic, or which backup it was
+}
+
+// AdjustOp is what an AdjustImport does.
+type AdjustOp uint8
+
+// The adjustments.
+const (
+	AdjustAddMember AdjustOp = iota + 1
+	AdjustAddOwner
+	AdjustRemoveMember
+	AdjustMakePrivate // its members read all of it
+	AdjustArchive
+	AdjustReopen
+	AdjustName
+	AdjustTopic
+	AdjustRecordRestore // only writes into the record of actions that a hidden room is filled from a backup
+)
+
+func (AdjustImport) info() Info {
+	return Info{Kind: 192, Name: "adjustimport", Level: Upkeep, From: FromOperators, Rate: Unlimited}
+}
+
+func (c AdjustImport) appendTo(b []byte) []byte {
+	return appendText(appendNumber(appendNumber(append(b, byte(c.Op)), uint64(c.Room)), uint64(c.User)), c.Text)
+}
+
+func (AdjustImport) decode(r *reader) Command {
+	return AdjustImport{AdjustOp(r.byte()), ConversationID(r.number()), UID(r.number()), r.text()}
+}
+
+func (c AdjustImport) apply(s *State, x execution) {
+	switch r := s.roomByID(c.Room); {
+	case c.Op < AdjustAddMember || c.Op > AdjustRecordRestore || refuseTopic(c.Text) != OK:
+		x.out.Result.Code = BadImport
+	case r == nil || s.imported(c.Room) == nil || r.isGroup() || r.importing != (c.Op == AdjustRecordRestore):
+		x.out.Result.Code = NoSuchRoom
+	case c.Op == AdjustRecordRestore:
+		x.out.Name = fmt.Sprintf("restored %s from %s", r.name, c.Text)
+	case c.Op <= AdjustRemoveMember:
+		x.out.Result = s.adjustMember(x, r, c)
+	default:
+		if x.out.Result = s.adjustRoom(x, r, c); x.out.Result.Code == OK && x.out.Name != "" {
+			s.touchRoom(r)
+			x.out.Result.Conversation, x.out.Joined = c.Room, r.memberUIDs()
+		}
+	}
+}
+
+// audit finds the whole line in Outcome.Name.
+func (c AdjustImport) audit(out *Outcome) string {
+	if out.Name == "" || c.Op == AdjustRecordRestore {
+		return out.Name
+	}
+	return out.Name + " in an import"
+}
+
+func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
+	a := s.byUID(c.User)
+	if a == nil || a.ended != 0 {
+		return Result{Code: NoSuchUser}
+	}
+	switch m := r.member(a); {
+	case (m == nil) == (c.Op == AdjustRemoveMember):
+	case m != nil:
+		s.tellLeft(x.at, m, true, x.out)
+		s.leave(x.at, m, x.out)
+		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)
+	case s.reached(limitMembers, len(r.members)):
+		return s.refusedBy(limitMembers, RoomFull)
+	case s.reached(limitClusterMemberships, s.rooms.memberships):
+		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+	default:
+		m = s.join(r, a)
+		m.owner = c.Op == AdjustAddOwner
+		s.tellJoined(x.at, m, x.out)
+		x.out.Name = fmt.Sprintf("added %s to %s", a.name, r.name)
+	}
+	return Result{}
+}
+
+func (s *State) adjustRoom(x execution, r *room, c AdjustImport) (refusal Result) {
+	switch name := r.name; {
+	case c.Op == AdjustTopic && r.topic != c.Text:
+		r.topic, x.out.Name = strings.Clone(c.Text), "set the topic of "+name
+	case c.Op == AdjustTopic:
+	case r.key == General, c.Op == AdjustName && r.archived, c.Op == AdjustReopen && r.private && len(r.members) == 0:
+		return Result{Code: NotAllowed}
+	case c.Op == AdjustMakePrivate && !r.private:
+		s.makePrivate(r)
+		x.out.Name = "made " + name + " private"
+	case c.Op == AdjustArchive && !r.archived:
+		s.archive(r)
+		x.out.Name = "archived " + name
+	case c.Op == AdjustReopen && r.archived:
+		_, refusal = s.unarchive(r)
+		x.out.Name = "reopened " + name
+	case c.Op == AdjustName && c.Text != name:
+		_, refusal = s.rename(x.at, r, c.Text)
+		x.out.Name = "renamed " + name + " to " + c.Text
+	}
+	return refusal
+}
+
+func (s *State) makePrivate(r *room) {
+	id := r.thread.id
+	r.private, r.shared, s.imported(id).wasPublic = true, true, true
+	s.touchRow(sharedHistoryTable, rowKey{uint64(id)})
+	s.touchRow(continuedTable, rowKey{uint64(id)})
+	if r.options[AutoJoin] {
+		s.putRoomOption(r, AutoJoin, false)
+	}
+	for _, m := range r.members { // in a private room no mark is before its join
+		if m.readMark.pass(m.joined, r.thread.last) {
+			s.touchMark(m.account, id)
+			s.dropReadAlerts(m.account.uid, id)
+		}
+	}
+	if len(r.members) == 0 && !r.archived { // nobody could get in
+		s.archive(r)
+	}
+}
+
+// HiddenFrom is HiddenRooms, and the rooms that were public and that an account may read no longer.
+func (s *State) HiddenFrom(uid UID) []ConversationID {
+	list := s.HiddenRooms()
+	for _, c := range s.imports.conversations {
+		if c.wasPublic && s.roomByID(c.id).member(s.byUID(uid)) == nil {
+			list = append(list, c.id)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// RematchImport lets a source stand for a living account, in place of the one that an import has made for it. That one must be
+// unclaimed, or a person who had left and is not erased. What it has written stays its own.
+type RematchImport struct {
+	Source string
+	UID    UID
+}
+
+func (RematchImport) info() Info {
+	return Info{Kind: 193, Name: "rematchimport", Level: Upkeep, From: FromOperators, Rate: Unlimited}
+}
+
+func (c RematchImport) appendTo(b []byte) []byte {
+	return appendNumber(appendText(b, c.Source), uint64(c.UID))
+}
+
+func (RematchImport) decode(r *reader) Command { return RematchImport{r.text(), UID(r.number())} }
+
+func (c RematchImport) apply(s *State, x execution) {
+	i := slices.IndexFunc(s.imports.accounts, func(a importedAccount) bool { return a.source == c.Source })
+	switch a := s.byUID(c.UID); {
+	case i < 0 || a == nil || a.ended != 0:
+		x.out.Result.Code = NoSuchUser
+	case s.imports.accounts[i].uid == c.UID:
+	case !s.mayRematch(s.imports.accounts[i]):
+		x.out.Result.Code = NotAllowed
+	default:
+		known := &s.imports.accounts[i]
+		known.uid, s.imports.accountOf[known.source], x.out.Name = c.UID, c.UID, a.name
+		s.touchRow(importedAccountTable, rowKey{known.entry})
+	}
+}
+
+func (c RematchImport) audit(out *Outcome) string { return ImportAccount{Source: c.Source}.audit(out) }
+
+func (s *State) mayRematch(known importedAccount) bool {
+	a := s.byUID(known.uid)
+	return known.entry == uint64(a.uid) && (s.isUnclaimed(a) || a.neverLived() && !a.program && !s.IsErased(a.uid))
+}

@@ -1,0 +1,121 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"parley/core/row"
+)
+
+// An importer has no memory of its own. It leaves notes of what an export has said, so that it can tell later what has changed in the
+// other chat, and what here. The state does not read them. They outlive erasure, so they must hold no text of a message.
+
+const (
+	maxMessageNote = 32 << 10
+	maxImportNote  = 512 << 10
+
+	// deletedRoomNote begins the key under which the state itself notes that an imported room was deleted. Its source follows.
+	deletedRoomNote = "deleted "
+)
+
+// NoteImport keeps a note under a key, in place of the one before.
+type NoteImport struct{ Key, Note string }
+
+type importNote struct {
+	entry uint64 // that first used its key
+	NoteImport
+}
+
+func (c NoteImport) info() Info {
+	return Info{Kind: 191, Name: "noteimport", Level: Upkeep, From: FromOperators, Rate: Unlimited, Bytes: len(c.Note)}
+}
+
+func (c NoteImport) appendTo(b []byte) []byte { return appendText(appendText(b, c.Key), c.Note) }
+
+func (NoteImport) decode(r *reader) Command { return NoteImport{r.text(), r.text()} }
+
+func (c NoteImport) apply(s *State, x execution) {
+	if c.Key == "" || len(c.Key) > 2*maxSource || len(c.Note) > maxImportNote || !validText(c.Key) || !validText(c.Note) {
+		x.out.Result.Code = BadImport
+		return
+	}
+	s.touchRow(importNoteTable, rowKey{s.putImportNote(x.at.Index, c).entry})
+}
+
+func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
+	im := &s.imports
+	if im.noteOf == nil {
+		im.noteOf = map[string]*importNote{}
+	}
+	n := im.noteOf[c.Key]
+	if n == nil {
+		n = &importNote{entry, NoteImport{Key: strings.Clone(c.Key)}}
+		im.notes, im.noteOf[n.Key] = append(im.notes, n), n
+	}
+	n.Note = strings.Clone(c.Note)
+	return n
+}
+
+// rememberDeleted lets importers know that people have deleted a room. An unfinished one is only given up.
+func (s *State) rememberDeleted(at Stamp, r *room) {
+	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= Upkeep {
+		s.touchRow(importNoteTable, rowKey{s.putImportNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
+	}
+}
+
+var importNoteTable = &row.Table{
+	Name: "import_note", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("entry"), row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "note", Kind: row.Text}),
+}
+
+var importNoteState = &table{
+	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadImportNote, salvage: salvagedAt(Upkeep, (*State).loadImportNote),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int { return cmp.Compare(n.entry, entry) }).row(), true
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, n := range s.imports.notes {
+			each(n.row())
+		}
+	},
+}
+
+func (n *importNote) row() row.Row {
+	r := numberRow(importNoteTable, n.entry)
+	r.Values[1].Str, r.Values[2].Str = n.Key, n.Note
+	return r
+}
+
+func (s *State) loadImportNote(v []row.Value) error {
+	if s.imports.noteOf[v[1].Str] != nil {
+		return fmt.Errorf("two notes have the key %q", v[1].Str)
+	}
+	s.putImportNote(uint64(v[0].Int), NoteImport{v[1].Str, v[2].Str})
+	return nil
+}
+
+// messageNoteTable has ImportMessage.Note and ImportBasis.Written. Most messages need no row.
+var messageNoteTable = &row.Table{
+	Name: "imported_message", Key: 2, Later: true, Columns: append(numberColumns("conversation", "seq", "message", "written"), blobColumns("note")...),
+}
+
+var messageNoteState = &table{
+	Table: messageNoteTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) {
+		if m.keepStanding(rows, 2); len(rows) > 0 {
+			m.s.level = max(m.s.level, Upkeep)
+		}
+	},
+}
+
+func keepMessageNote(msg *Message, written uint64, note string, out *Outcome) {
+	r := numberRow(messageNoteTable, uint64(msg.Conversation), msg.Seq, msg.Index, written)
+	r.Values[4].Str = note
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
+}
+
+func messageNoteRange(id ConversationID, from, to uint64) row.Range {
+	return row.Range{Table: messageNoteTable, Eq: int64(id), From: int64(from), To: int64(to)}
+}

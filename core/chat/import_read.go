@@ -1,0 +1,162 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// An importer reads back what imports have brought, from a server that goes on applying entries. It gets nothing that people have
+// written here.
+
+// ImportedMessage is an imported message as it is now.
+type ImportedMessage struct {
+	Ordinal uint64 // see LateImport
+	Basis   ImportBasis
+	Note    string
+
+	Body      string // empty if Basis.Revised
+	Edited    bool
+	Files     []File
+	Reactions []ImportedReaction
+	PinnedBy  UID
+	Touched   bool // its activity has changed since the first import
+}
+
+// ReadImported gives the messages with some rising ordinals, without those that retention has erased. look calls its argument with the
+// state, and fetch reads the store. It fails if the store lacks rows that the state knows of: try again when it has caught up.
+func ReadImported(id ConversationID, ordinals []uint64, look func(func(*State)) error, fetch func([]row.Range) ([][]row.Row, error)) ([]ImportedMessage, error) {
+	r := importReader{id: id}
+	if err := look(func(s *State) { r.plan(s, ordinals) }); err != nil || len(r.list) == 0 {
+		return nil, err
+	}
+	if err := r.read(fetch); err != nil {
+		return nil, fmt.Errorf("read the imported messages of conversation %d: %w", id, err)
+	}
+	return r.list, look(r.present)
+}
+
+type importReader struct {
+	id     ConversationID
+	first  uint64 // so many came with the first import
+	list   []ImportedMessage
+	spans  []run    // their numbers
+	places []uint64 // of the conversation's last messages …
+	stored uint64   // … which follow this one
+}
+
+func (r *importReader) plan(s *State, ordinals []uint64) {
+	c, t := s.imported(r.id), s.threadOf(r.id)
+	if c == nil {
+		return
+	}
+	r.first, r.stored, r.places = c.messages, placesStart(t.last), s.Places(r.id, 1, t.last)
+	r.list = make([]ImportedMessage, 0, len(ordinals))
+	for _, ordinal := range ordinals {
+		switch seq, n := c.numberOf(ordinal), len(r.spans); {
+		case seq <= t.erasedPart().through, n > 0 && seq <= r.spans[n-1].last:
+			continue
+		case n > 0 && seq == r.spans[n-1].last+1:
+			r.spans[n-1].last = seq
+		default:
+			r.spans = append(r.spans, run{seq, seq})
+		}
+		r.list = append(r.list, ImportedMessage{Ordinal: ordinal})
+	}
+}
+
+// ranges asks for each message, and then for all else about them.
+func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (messages []row.Range, _ error) {
+	var blocks, others []row.Range
+	for _, span := range r.spans {
+		if span.first <= r.stored {
+			blocks = append(blocks, ThreadRange(r.id, span.first, min(span.last, r.stored)))
+		}
+		others = append(append(others, RevisionRanges(r.id, span.first, span.last)...), messageNoteRange(r.id, span.first, span.last))
+		others = append(others, ActivityRanges(r.id, span.first, span.last)...)
+	}
+	sets, err := fetch(blocks)
+	for i := 0; i < len(r.spans) && err == nil; i++ {
+		span, places := r.spans[i], []uint64(nil)
+		if i < len(sets) {
+			places, err = PlacesOf(sets[i], r.id, span.first, min(span.last, r.stored))
+		}
+		if span.last > r.stored {
+			places = append(places, r.places[max(span.first-1, r.stored)-r.stored:span.last-r.stored]...)
+		}
+		for _, index := range places {
+			messages = append(messages, MessageAt(index))
+		}
+	}
+	return append(messages, others...), err
+}
+
+func (r *importReader) read(fetch func([]row.Range) ([][]row.Row, error)) error {
+	ranges, err := r.ranges(fetch)
+	if err != nil {
+		return err
+	}
+	sets, err := fetch(ranges)
+	if err != nil {
+		return err
+	}
+	bySeq := make(map[uint64]*ImportedMessage, len(r.list))
+	for i := range r.list {
+		m := &r.list[i]
+		if len(sets[i]) != 1 {
+			return fmt.Errorf("imported message %d is missing", m.Ordinal)
+		}
+		msg, err := MessageOf(sets[i][0])
+		if err != nil || msg.Conversation != r.id {
+			return fmt.Errorf("imported message %d is not in its place", m.Ordinal)
+		}
+		m.Body, msg.Body = msg.Body, ""
+		m.Basis, bySeq[msg.Seq] = ImportBasis{Message: msg, Written: msg.Index}, m
+	}
+	return r.takeChanges(bySeq, slices.Concat(sets[len(r.list):]...))
+}
+
+func (r *importReader) takeChanges(bySeq map[uint64]*ImportedMessage, rows []row.Row) error {
+	if slices.ContainsFunc(rows, func(stored row.Row) bool { return bySeq[keyOf(stored)[1]] == nil }) {
+		return fmt.Errorf("one of the messages %d to %d is not in its place", r.spans[0].first, r.spans[len(r.spans)-1].last)
+	}
+	activities, rows, err := ActivitiesOf(rows)
+	if err != nil {
+		return err
+	}
+	for i := range activities {
+		m, a := bySeq[activities[i].Seq], &activities[i].activity
+		m.Basis.Activity, m.Reactions, m.PinnedBy = activities[i].Bytes, importedReactions(a.reactions), a.pinnedBy
+		m.Touched = a.changed != m.Basis.Message.Index && (a.changed != a.lastIndex || a.lastReply() > r.first)
+	}
+	revisions, err := RevisionsOf(slices.DeleteFunc(rows, func(stored row.Row) bool {
+		if m := bySeq[keyOf(stored)[1]]; stored.Table == messageNoteTable {
+			m.Basis.Written, m.Note = uint64(stored.Values[3].Int), stored.Values[4].Str
+		}
+		return stored.Table == messageNoteTable
+	}))
+	for _, rev := range revisions {
+		m := bySeq[rev.Seq]
+		m.Body, m.Edited, m.Basis.Revised = rev.Body, true, rev.Index != m.Basis.Written
+	}
+	return err
+}
+
+// present adds the files, and takes out what is erased but not swept yet.
+func (r *importReader) present(s *State) {
+	for i := range r.list {
+		m := &r.list[i]
+		if msg := &m.Basis.Message; s.IsErased(msg.Author) || msg.Seq <= s.ErasedThrough(r.id) {
+			m.Body, m.Reactions, m.PinnedBy, m.Basis.Revised = "", nil, 0, true
+		} else if files := s.Attachments(msg.Index); files != nil {
+			m.Files = files.List
+		}
+		for j := range m.Reactions {
+			m.Reactions[j].By = slices.DeleteFunc(m.Reactions[j].By, s.IsErased)
+		}
+		if m.Basis.Unsent = m.Body == ""; m.Basis.Revised {
+			m.Body = ""
+		}
+	}
+}

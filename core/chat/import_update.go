@@ -1,0 +1,496 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// An update continues conversations that an earlier import has brought, while people use them. The importer opens it, reads what is
+// there (import_read.go), and sends the differences as numbered steps. A step is an ImportMessage with a Late.
+//
+// Apply reads no rows, so a step carries the message that it changes, as the importer has read it. That is safe because:
+//
+//   - While an update is open, each activity of an imported message that changes is kept in memory, and counts in place of the step's.
+//   - An edit or an erasure of an imported message ends the update. The importer then opens another, and reads again.
+//   - The leader holds back people's changes of activities while steps for their conversation are in its log (core/replica/relay.go).
+
+// update is the one that is open.
+type update struct {
+	since uint64 // the position that has opened it; 0: none is open
+	steps uint64 // that are applied
+}
+
+// UpdateImport opens an update, and ends the one before. Result.Seq names it. With End it only ends that update.
+type UpdateImport struct{ End uint64 }
+
+func (UpdateImport) info() Info {
+	return Info{Kind: 190, Name: "updateimport", Level: Upkeep, From: FromOperators, Rate: Unlimited}
+}
+
+func (c UpdateImport) appendTo(b []byte) []byte { return appendNumber(b, c.End) }
+
+func (UpdateImport) decode(r *reader) Command { return UpdateImport{r.number()} }
+
+func (c UpdateImport) apply(s *State, x execution) {
+	if c.End == 0 || c.End == s.imports.update.since {
+		s.endUpdate()
+	}
+	if c.End == 0 {
+		s.putUpdate(update{since: x.at.Index})
+		x.out.Result.Seq = x.at.Index
+	}
+}
+
+func (s *State) putUpdate(u update) {
+	s.imports.update = u
+	s.touchRow(updateTable, rowKey{})
+}
+
+func (s *State) endUpdate() {
+	for _, c := range s.imports.conversations {
+		if c.done {
+			s.dropOpenThreads(c)
+		}
+	}
+	s.putUpdate(update{})
+}
+
+// updated gives a conversation that the open update may change, or nil.
+func (s *State) updated(id ConversationID) *imported {
+	if uint64(id) >= s.imports.update.since {
+		return nil
+	}
+	return s.imported(id)
+}
+
+// outdateUpdate follows a change to message seq, or with 0 to its conversation, that an importer must read before it goes on.
+func (s *State) outdateUpdate(id ConversationID, seq uint64) {
+	if c := s.updated(id); c != nil && (seq == 0 || c.has(seq)) {
+		s.endUpdate()
+	}
+}
+
+// holdActivity keeps the present activity of a message for the steps that follow.
+func (s *State) holdActivity(msg *Message, activity string) {
+	c := s.updated(msg.Conversation)
+	if c == nil || !c.has(msg.Seq) {
+		return
+	}
+	t := lookup(c.threads, msg.Seq, compareOpenThread)
+	if t == nil {
+		t = &openThread{root: Message{Index: msg.Index, Conversation: c.id, Seq: msg.Seq, Author: msg.Author}}
+		c.threads = insert(c.threads, t, msg.Seq, compareOpenThread)
+	}
+	t.activity = activity
+	if s.touchOpenThread(t); c.done && len(c.threads) > maxOpenThreads {
+		s.endUpdate()
+	}
+}
+
+func (s *State) releaseActivity(c *imported, seq uint64) {
+	if t := lookup(c.threads, seq, compareOpenThread); t != nil {
+		c.threads = without(c.threads, seq, compareOpenThread)
+		s.touchOpenThread(t)
+	}
+}
+
+// LateImport makes an ImportMessage a step of an update. Its Seq, Root and Quote are then ordinals: they count only the imported
+// messages of the conversation, so the importer knows them in advance. OpensThread says that later steps may name the message, and
+// EndsThread that none will name its root.
+type LateImport struct {
+	Update uint64 // from UpdateImport. If that has ended, the answer is E_RETRY
+	Step   uint64 // 1, 2, 3, … One that is applied already does nothing
+
+	// Amends says that message Seq is there. It gets the Note, the Reactions, and the Body and the pin unless they are empty. Files,
+	// unless empty, lists the files that it has together with new ones.
+	Amends    bool
+	Withdrawn []ImportedReaction
+	Unpins    bool
+
+	Basis ImportBasis // the amended message, or the root of a reply unless this update has brought that
+	Shows bool        // open pages are to look at the conversation again
+}
+
+// ImportBasis is what a step needs of a stored message. It must have been read after the update was opened.
+type ImportBasis struct {
+	Message  Message // as in Evidence
+	Activity string  // the same
+	Written  uint64  // the position at which an import has last set its text
+	Revised  bool    // it has got another text since, or lost its text
+	Unsent   bool    // it has no text
+}
+
+func (l *LateImport) appendTo(b []byte) []byte {
+	if b = appendNumber(b, l.Update); l.Update == 0 {
+		return b
+	}
+	b = appendFlag(appendImportedReactions(appendFlag(appendNumber(b, l.Step), l.Amends), l.Withdrawn), l.Unpins)
+	b = appendText(appendMessage(appendFlag(b, l.Shows), &l.Basis.Message, l.Basis.Unsent), l.Basis.Activity)
+	return appendFlag(appendNumber(b, l.Basis.Written), l.Basis.Revised)
+}
+
+func (r *reader) lateImport() (l LateImport) {
+	if l.Update = r.number(); l.Update == 0 {
+		return l
+	}
+	l.Step, l.Amends, l.Withdrawn, l.Unpins, l.Shows = r.number(), r.flag(), importedReactions(r.reactions()), r.flag(), r.flag()
+	msg, unsent := r.message()
+	l.Basis = ImportBasis{*msg, r.text(), r.number(), r.flag(), unsent}
+	return l
+}
+
+// HasApplied says whether an imported message, or a step of the open update, has had its effect.
+func (s *State) HasApplied(c *ImportMessage) bool {
+	if c.Late.Update == 0 {
+		return s.HasImported(c.Conversation, c.Seq)
+	}
+	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.steps
+}
+
+// stepWithoutErased is WithoutErased for a step. One that is outdated may have a text that somebody has just taken back.
+func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
+	basis, outdated := &c.Late.Basis, c.Late.Update != s.imports.update.since
+	if a, err := decodeActivity(basis.Activity); outdated {
+		basis.Activity = ""
+	} else if err == nil && basis.Activity != "" {
+		a = s.pruned(a, basis.Message.Author)
+		basis.Activity = string(a.appendTo(nil))
+	}
+	author, unsent := c.Author, c.Body == ""
+	if c.Late.Amends {
+		author, unsent = basis.Message.Author, basis.Unsent
+	}
+	if outdated || unsent || s.IsErased(author) {
+		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
+	}
+	if c.Late.Amends && basis.Revised {
+		c.Body, c.Files = "", ""
+	}
+	return c
+}
+
+// takeStep applies the next step of an update.
+func (s *State) takeStep(x execution, to *imported, c ImportMessage) (code Code) {
+	switch u := s.imports.update; {
+	case c.Late.Update != u.since || c.Late.Step != u.steps+1 || s.updated(to.id) == nil || s.ImportWaits():
+		return Retry
+	case len(c.Note) > maxMessageNote:
+		return BadImport
+	case c.Late.Amends:
+		code = s.amend(x, to, c)
+	default:
+		code = s.addLate(x, to, c)
+	}
+	if code == OK && s.imports.update.since != 0 {
+		s.putUpdate(update{c.Late.Update, c.Late.Step})
+	}
+	if code == OK && c.Late.Shows {
+		x.out.Joined = s.Readers(to.id, s.threadOf(to.id).last, 0)
+	}
+	return code
+}
+
+// lateSubject finds an imported message that retention has not erased, with its present activity. nil: there is none.
+func (s *State) lateSubject(to *imported, seq uint64, basis *ImportBasis) *subject {
+	v := view{viewer: &account{}, thread: s.threadOf(to.id)}
+	ev := Evidence{Message: &basis.Message, Activity: basis.Activity}
+	if held := lookup(to.threads, seq, compareOpenThread); held != nil {
+		if ev.Activity = held.activity; !ev.isOf(v.thread, seq) {
+			ev.Message = &held.root
+		}
+	}
+	if seq <= v.thread.erasedPart().through || !ev.isOf(v.thread, seq) {
+		return nil
+	}
+	return s.subjectIn(v, ev)
+}
+
+// addLate gives a message the conversation's next number.
+func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
+	t, root := s.threadOf(to.id), s.lateSubject(to, to.numberOf(c.Root), &c.Late.Basis)
+	if c.Seq != to.total()+1 {
+		return Retry
+	}
+	attached, refusedActivity := s.importedActivity(&c)
+	files, refusedFiles := s.filesOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	hasRoot := root != nil && root.message.Placement == InConversation && t.last < maxReplySeq
+	if code := cmp.Or(s.refuseImported(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
+		return code
+	}
+	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.roomByID(to.id)}
+	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.numberOf(c.Root + c.Quote), Placement: c.Placement})
+	msg := x.out.Message
+	s.countLate(to, msg)
+	s.dropReadAlerts(c.Author, to.id) // writing much moves the mark
+	s.completeImported(x, v, &c, files, attached)
+	if s.releaseActivity(to, msg.Seq); c.OpensThread {
+		s.holdActivity(msg, bytesOf(x.out.Activity))
+	}
+	if x.out.Activity = nil; c.Root != 0 {
+		s.followLate(root, msg, !to.done)
+		if s.keepReply(x, root, msg); c.EndsThread {
+			s.releaseActivity(to, msg.ReplyTo)
+		}
+	}
+	return OK
+}
+
+// writeQuietly makes the next message without an event. Whoever has read all before it has read it too.
+func (s *State) writeQuietly(x execution, v view, msg Message) {
+	t := v.thread
+	note := func(a *account, m *readMark) {
+		if m.read == t.last-1 || m.unread(t.last-1) == 0 {
+			m.read, m.older = t.last, 0
+		}
+		if s.touchMark(a, t.id); a == v.viewer {
+			m.wrote(t.last)
+		}
+	}
+	if v.room == nil {
+		s.settleMarks(t)
+	}
+	s.write(x.at, t, v.viewer, msg, x.out)
+	if v.room != nil {
+		s.touchRoom(v.room)
+		for _, m := range v.room.members {
+			note(m.account, &m.readMark)
+		}
+		return
+	}
+	for i, a := range t.members {
+		if t.sideOf(a) != i {
+			continue
+		}
+		if note(a, &t.marks[i]); t.sides[i].delivered == t.last-1 {
+			t.sides[i].delivered = t.last
+		}
+	}
+}
+
+// followLate lets the author of a late reply follow its thread. The root's author follows from the first reply on, and in a hidden room
+// all repliers do. Nobody is made to follow again. Followers who have read all other replies have read this one.
+func (s *State) followLate(root *subject, msg *Message, hidden bool) {
+	authors := []reply{{author: msg.Author}}
+	if hidden || root.replies == 0 {
+		authors = append(append(authors, reply{author: root.message.Author}), root.recent...)
+	}
+	for _, r := range authors {
+		if a := s.byUID(r.author); a != nil && a.ended == 0 && root.follower(a.uid) == nil {
+			root.follow(a.uid, msg.Seq)
+		}
+	}
+	for i, f := range root.followers {
+		if !f.stopped && !slices.ContainsFunc(root.recent, func(r reply) bool { return r.seq > f.read && r.author != f.uid }) {
+			root.followers[i].read = msg.Seq
+		}
+	}
+}
+
+// amend changes a message that is there.
+func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
+	basis := &c.Late.Basis
+	sub := s.lateSubject(to, to.numberOf(c.Seq), basis)
+	if sub == nil || sub.message != &basis.Message {
+		return NoSuchMessage
+	}
+	added, code := s.importedActivity(&c)
+	files, refusedFiles := s.amendedFiles(sub.message, c.Files)
+	if code = cmp.Or(code, refusedFiles); code == OK && c.Body != "" {
+		code = s.refuseBody(c.Body)
+	}
+	if code != OK {
+		return code
+	}
+	msg := basis.Message
+	if msg.Body = c.Body; c.Body != "" {
+		s.rewriteQuietly(x, sub.thread, &msg)
+		basis.Written = x.at.Index
+	}
+	for _, f := range files {
+		f.place += MaxFiles // so that no two have one place while they are put in order
+	}
+	s.attachFiles(files, &msg, x.out)
+	sub.amend(&added, &c.Late)
+	s.keepActivity(x, sub)
+	if keepMessageNote(&msg, basis.Written, c.Note, x.out); !c.OpensThread {
+		s.releaseActivity(to, msg.Seq)
+	}
+	return OK
+}
+
+func (a *activity) amend(added *activity, step *LateImport) {
+	for _, r := range step.Withdrawn {
+		for _, uid := range r.By {
+			a.removeReaction(r.Emoji, uid)
+		}
+	}
+	total := 0
+	for _, r := range a.reactions {
+		total += len(r.by)
+	}
+	for _, r := range added.reactions {
+		for _, uid := range r.by {
+			if total++; total <= mostReactions {
+				a.addReaction(r.emoji, uid)
+			}
+		}
+	}
+	if a.pinnedBy = cmp.Or(a.pinnedBy, added.pinnedBy); step.Unpins {
+		a.pinnedBy = 0
+	}
+}
+
+// amendedFiles checks that a list has all files of a message, and else only an operator's uploads.
+func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
+	has := s.files.byMessage[msg.Index]
+	for _, id := range ids.List() {
+		f := s.files.byID(id)
+		if !slices.Contains(has, f) && s.ready(&account{}, id) == nil || slices.Contains(list, f) {
+			return nil, NoSuchFile
+		}
+		list = append(list, f)
+	}
+	if len(list) > MaxFiles || ids != "" && slices.ContainsFunc(has, func(f *file) bool { return !slices.Contains(list, f) }) {
+		return nil, BadFile
+	}
+	return list, OK
+}
+
+// rewriteQuietly is an edit without events or mentions.
+func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
+	x.out.Effects = append(appendEdit(x.out.Effects, x.at, msg),
+		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, x.at.Index, msg.Index, uint64(t.id), msg.Seq)},
+		row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())},
+		row.Effect{Op: row.Put, Row: numberRow(referenceTable, uint64(t.id), x.at.Index, msg.Index)})
+	s.noteErasure(x.at)
+	t.edited = true
+	if r := s.roomByID(t.id); r != nil {
+		s.touchRoom(r)
+	} else {
+		s.touchConversation(t)
+	}
+}
+
+// continued is what updates have done to an imported conversation.
+type continued struct {
+	late      []run // the numbers of the messages that were imported after it had appeared
+	newest    int64 // the latest date among the messages of all steps
+	wasPublic bool  // search indexes may still take it for public
+}
+
+func (s *State) countLate(c *imported, msg *Message) {
+	switch n := len(c.late); {
+	case !c.done:
+		c.messages++
+		s.touchImported(c.id)
+	case n > 0 && c.late[n-1].last == msg.Seq-1:
+		c.late[n-1].last++
+	default:
+		c.late = append(c.late, run{msg.Seq, msg.Seq})
+	}
+	c.newest = max(c.newest, msg.Date)
+	s.touchRow(continuedTable, rowKey{uint64(c.id)})
+}
+
+// has says whether message seq is an imported one.
+func (c *imported) has(seq uint64) bool {
+	return seq <= c.messages || slices.ContainsFunc(c.late, func(r run) bool { return r.first <= seq && seq <= r.last })
+}
+
+// total is how many messages are imported.
+func (c *imported) total() uint64 { return c.countThrough(maxKey) }
+
+// countThrough counts the imported messages up to a number.
+func (c *imported) countThrough(seq uint64) uint64 {
+	n := min(c.messages, seq)
+	for _, r := range c.late {
+		if r.first <= seq {
+			n += min(r.last, seq) + 1 - r.first
+		}
+	}
+	return n
+}
+
+// numberOf gives the number of the imported message with an ordinal, or 0.
+func (c *imported) numberOf(ordinal uint64) uint64 {
+	if ordinal <= c.messages {
+		return ordinal
+	}
+	ordinal -= c.messages + 1
+	for _, r := range c.late {
+		if ordinal <= r.last-r.first {
+			return r.first + ordinal
+		}
+		ordinal -= r.last + 1 - r.first
+	}
+	return 0
+}
+
+var continuedTable = &row.Table{
+	Name: "import_continued", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("conversation", "newest", "was_public"), blobColumns("late")...),
+}
+
+var continuedState = &table{
+	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadContinued, salvage: salvagedAt(Upkeep, (*State).loadContinued),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.imported(ConversationID(key[0])).continuedRow() },
+	rows: func(s *State, each func(row.Row)) {
+		for _, c := range s.imports.conversations {
+			if r, ok := c.continuedRow(); ok {
+				each(r)
+			}
+		}
+	},
+}
+
+func (c *imported) continuedRow() (row.Row, bool) {
+	if c == nil || c.late == nil && c.newest == 0 && !c.wasPublic {
+		return row.Row{}, false
+	}
+	r, b := numberRow(continuedTable, uint64(c.id), uint64(c.newest), bit(c.wasPublic)), []byte(nil)
+	for _, late := range c.late {
+		b = appendNumber(appendNumber(b, late.first), late.last)
+	}
+	r.Values[3].Str = string(b)
+	return r, true
+}
+
+func (s *State) loadContinued(v []row.Value) error {
+	c, loaded := s.imported(ConversationID(v[0].Int)), continued{newest: v[1].Int, wasPublic: v[2].Int != 0}
+	if c == nil || loaded.wasPublic && s.roomByID(c.id) == nil {
+		return fmt.Errorf("no imported conversation %d", v[0].Int)
+	}
+	for r, before := (reader{rest: []byte(v[3].Str)}), c.messages; len(r.rest) > 0; {
+		late := run{r.number(), r.number()}
+		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
+			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
+		}
+		loaded.late, before = append(loaded.late, late), late.last
+	}
+	c.continued = loaded
+	return nil
+}
+
+// updateTable has one row while an update is open.
+var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true, Columns: numberColumns("zero", "since", "steps")}
+
+var updateState = &table{
+	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	salvage: salvagedElsewhere, // it ends
+	rowAt:   func(s *State, _ rowKey) (row.Row, bool) { return s.imports.update.row(), s.imports.update.since != 0 },
+	rows: func(s *State, each func(row.Row)) {
+		if s.imports.update.since != 0 {
+			each(s.imports.update.row())
+		}
+	},
+	loadRow: func(s *State, v []row.Value) error {
+		s.imports.update = update{uint64(v[1].Int), uint64(v[2].Int)}
+		return nil
+	},
+}
+
+func (u update) row() row.Row { return numberRow(updateTable, 0, u.since, u.steps) }

@@ -1,0 +1,282 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Updates of finished imports, by core/chat/rules/imports.md. The model never reads a step's basis: it knows the message. So it notices
+// when core takes an outdated one for the truth.
+
+// update is one that an entry has opened.
+type update struct {
+	span
+	steps []uint64 // their positions
+}
+
+// continuation is what updates have done to a conversation.
+type continuation struct {
+	late        []*Message
+	madePrivate uint64 // by this entry
+}
+
+func (v *Conversation) privateAt(pos uint64) bool { return v.Private && pos >= v.madePrivate }
+
+// ImportedMessages lists them by their ordinals.
+func (v *Conversation) ImportedMessages() []*Message {
+	return slices.Concat(v.Messages[:len(v.marks)], v.late)
+}
+
+// importedAs gives nil if no message has an ordinal.
+func (v *Conversation) importedAs(ordinal uint64) *Message {
+	if list := v.ImportedMessages(); ordinal-1 < uint64(len(list)) {
+		return list[ordinal-1]
+	}
+	return nil
+}
+
+func (msg *Message) isRevised() bool {
+	return slices.ContainsFunc(msg.Edits, func(e Edit) bool { return !e.imported })
+}
+
+// Basis is what an importer would read of a message now.
+func (v *Conversation) Basis(ordinal uint64) (b chat.ImportBasis) {
+	if msg := v.importedAs(ordinal); msg != nil {
+		b = chat.ImportBasis{Message: msg.Message, Revised: msg.isRevised(), Unsent: msg.At(Now).Body == ""}
+		if b.Message.Body, b.Message.Edited, b.Message.Program = "", 0, false; len(msg.stored) > 0 {
+			b.Activity = msg.stored[len(msg.stored)-1]
+		}
+	}
+	return b
+}
+
+func (m *Model) openUpdate() *update {
+	return cmp.Or(first(m.updates, func(u *update) bool { return u.until == 0 }), &update{})
+}
+
+// Update names the one that is open, or is 0, and says how many steps it has had.
+func (m *Model) Update() (since, steps uint64) {
+	return m.openUpdate().since, uint64(len(m.openUpdate().steps))
+}
+
+// HasApplied says that an imported message or a step has had its effect by a position.
+func (m *Model) HasApplied(c *chat.ImportMessage, pos uint64) bool {
+	if c.Late.Update == 0 {
+		return m.Conversation(c.Conversation).HasImported(c.Seq, pos)
+	}
+	u := first(m.updates, func(u *update) bool { return u.since == c.Late.Update })
+	return u != nil && c.Late.Step-1 < uint64(len(u.steps)) && u.steps[c.Late.Step-1] <= pos
+}
+
+// outdateUpdate follows a change of a message, or with nil of the whole conversation.
+func (m *Model) outdateUpdate(v *Conversation, msg *Message) {
+	if u := m.openUpdate(); v.Source != "" && uint64(v.ID) < u.since && (msg == nil || slices.Contains(v.ImportedMessages(), msg)) {
+		u.until = m.at.Index
+	}
+}
+
+func (m *Model) updateImport(c chat.UpdateImport) chat.Result {
+	if u := m.openUpdate(); c.End == 0 || c.End == u.since {
+		u.until = m.at.Index
+	}
+	if c.End != 0 {
+		return chat.Result{}
+	}
+	m.updates = append(m.updates, &update{span: span{since: m.at.Index}})
+	return chat.Result{Seq: m.at.Index}
+}
+
+func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (code chat.Code) {
+	v, u := m.Conversation(c.Conversation), m.openUpdate()
+	switch {
+	case v == nil || v.Source == "" || v.Deleted(Now):
+		return chat.NoSuchRoom
+	case c.Late.Update != u.since:
+		m.observer.Met(coverage.UpdateOutdated)
+		return chat.Retry
+	case m.HasApplied(&c, Now):
+		return chat.OK
+	case c.Late.Step != uint64(len(u.steps))+1, got.Result.Code == chat.Retry: // see importMessage
+		return chat.Retry
+	case c.Late.Amends:
+		code = m.amend(v, c)
+	default:
+		code = m.addLate(e, v, c, got)
+	}
+	if code == chat.OK {
+		u.steps, m.want.changed = append(u.steps, m.at.Index), nil
+		for _, member := range when(c.Late.Shows, v.Members) {
+			if member.Account.Lives() && v.FirstFor(member.Account, Now) <= v.Last() {
+				m.countChanged(member.Account, v.ID)
+			}
+		}
+	}
+	return code
+}
+
+func (m *Model) presentSubject(msg *Message) *subject {
+	s := &subject{m.Conversation(msg.Conversation), msg, *msg.activityAt(Now)}
+	s.reactions, s.emoji, s.followers = slices.Clone(s.reactions), slices.Clone(s.emoji), slices.Clone(s.followers)
+	return s
+}
+
+func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) chat.Code {
+	author, answered := cmp.Or(m.Account(c.Author), &Account{}), cmp.Or(v.importedAs(max(c.Root, c.Quote)), &Message{})
+	if author.Erased(Now) || c.Body == "" {
+		c.Body, c.Edited, c.Reactions, c.PinnedBy = "", false, nil, 0
+	}
+	switch {
+	case c.Seq != uint64(len(v.ImportedMessages()))+1:
+		return chat.Retry
+	case v.partners[0] != 0 && !slices.Contains(v.partners[:], c.Author):
+		return chat.NotMember
+	case c.Root != 0 && (answered.Seq <= v.Erased(Now) || answered.Placement != chat.InConversation):
+		return chat.NoSuchMessage
+	case c.Body != "" && m.refuseBody(c.Body) != chat.OK:
+		return m.refuseBody(c.Body)
+	}
+	m.observer.Met(coverage.LateImported)
+	for _, member := range v.Members {
+		if member.unread(Now) == 0 {
+			member.read, member.older = v.Last()+1, 0
+			m.recount(member)
+		}
+		member.fed += when(member.upToDate(), uint64(1))
+		member.delivered += when(member.delivered == v.Last(), uint64(1))
+	}
+	msg := m.writeImported(v, author, c, answered.Seq, got)
+	v.late = append(v.late, msg)
+	if m.importActivities(e, v, chat.ImportMessage{Reactions: c.Reactions, PinnedBy: c.PinnedBy}, got); c.Root != 0 {
+		m.replyLate(m.presentSubject(answered), msg)
+	}
+	return chat.OK
+}
+
+func (m *Model) replyLate(root *subject, msg *Message) {
+	for _, by := range append([]*Message{msg}, when(len(root.replies) == 0, []*Message{root.msg})...) {
+		if a := m.Account(by.Author); a != nil && a.Lives() && root.placeOf(a) < 0 {
+			root.follow(a, msg.Seq)
+		}
+	}
+	kept := root.replies[max(len(root.replies)-keptReplies, 0):]
+	for i, f := range root.followers {
+		if f.read != 0 && first(kept, func(r *Message) bool { return r.Seq > f.read && r.Author != f.account.UID }) == nil {
+			root.followers[i].read = msg.Seq
+		}
+	}
+	root.replies = append(slices.Clip(root.replies), msg)
+	m.keep(root, false)
+}
+
+func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
+	msg := v.importedAs(c.Seq)
+	switch {
+	case msg == nil || msg.Seq <= v.Erased(Now):
+		return chat.NoSuchMessage
+	case msg.At(Now).Body == "":
+		return chat.OK
+	case c.Body == "" || msg.isRevised():
+	case m.refuseBody(c.Body) != chat.OK:
+		return m.refuseBody(c.Body)
+	default:
+		msg.Edits, v.edited = append(msg.Edits, Edit{Index: m.at.Index, Body: c.Body, imported: true}), cmp.Or(v.edited, m.at.Index)
+	}
+	m.observer.Met(coverage.ImportAmended)
+	s := m.presentSubject(msg)
+	for _, r := range c.Late.Withdrawn {
+		s.reactions = slices.DeleteFunc(s.reactions, func(given reaction) bool {
+			return given.emoji == plainEmoji(r.Emoji) && slices.Contains(r.By, given.by.UID)
+		})
+	}
+	s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })
+	m.importReactions(s, c.Reactions)
+	s.pinnedBy = when(!c.Late.Unpins, cmp.Or(s.pinnedBy, m.Account(c.PinnedBy)))
+	m.keep(s, false)
+	return chat.OK
+}
+
+func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
+	v, a, deed := m.Conversation(c.Room), m.Account(c.User), ""
+	switch {
+	case !v.isRoom(Now) || v.Source == "" || v.Deleted(Now) || v.Importing(Now) != (c.Op == chat.AdjustRecordRestore):
+		return refusal(chat.NoSuchRoom)
+	case c.Op == chat.AdjustRecordRestore:
+		m.want.action = "restored " + v.Name
+	case c.Op <= chat.AdjustRemoveMember:
+		return m.adjustMember(v, a, c.Op)
+	case c.Op == chat.AdjustTopic:
+		deed = when(v.topic.now() != c.Text, "set the topic")
+		v.topic.set(m.at.Index, c.Text)
+	case v.IsGeneral(), c.Op == chat.AdjustName && v.archived.now(), c.Op == chat.AdjustReopen && v.Private && len(v.Members) == 0:
+		return refusal(chat.NotAllowed)
+	case c.Op == chat.AdjustMakePrivate && !v.Private:
+		deed = "made"
+		m.makePrivate(v)
+	case c.Op == chat.AdjustArchive && !v.archived.now():
+		deed = "archived"
+		m.archive(v)
+	case c.Op == chat.AdjustReopen:
+		deed, r = m.unarchive(v)
+	case c.Op == chat.AdjustName:
+		deed, r = m.rename(v, c.Text)
+	}
+	if deed != "" {
+		m.want.action, v.configured, r.Conversation = deed[:4], m.at.Index, v.ID
+		for _, member := range v.Members {
+			m.countChanged(member.Account, v.ID)
+		}
+	}
+	return r
+}
+
+func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat.Result {
+	s := &m.settings
+	switch member := v.Member(a, Now); {
+	case a == nil || !a.Lives():
+		return refusal(chat.NoSuchUser)
+	case op == chat.AdjustRemoveMember && member != nil:
+		m.want.action = "removed " + a.Name
+		m.dismiss(member, true)
+	case op == chat.AdjustRemoveMember || member != nil:
+	case s.reached("max-members", len(v.Members)):
+		return s.refusalBy("max-members", chat.RoomFull)
+	case s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)):
+		return s.refusalBy("cluster-memberships", chat.TooManyRooms)
+	default:
+		m.want.action = "added " + a.Name
+		m.addMember(v, a, nil)
+		v.Member(a, Now).owner.set(m.at.Index, op == chat.AdjustAddOwner)
+	}
+	return chat.Result{}
+}
+
+func (m *Model) makePrivate(v *Conversation) {
+	v.Private, v.madePrivate = true, m.at.Index
+	v.shared.set(m.at.Index, true)
+	v.autoJoin.set(m.at.Index, false)
+	for _, member := range v.Members {
+		m.passMark(member, member.Joined)
+	}
+	if len(v.Members) == 0 {
+		m.archive(v)
+	}
+}
+
+func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
+	t, a := first(m.ties, func(t *tie) bool { return t.source == c.Source }), m.Account(c.UID)
+	if t == nil || a == nil || !a.Lives() {
+		return refusal(chat.NoSuchUser)
+	}
+	switch old := t.account.now(); {
+	case old == a:
+	case uint64(old.UID) == t.since && (old.Lives() && m.Unclaimed(old, Now) || old.neverLived() && !old.IsProgram() && !old.Erased(Now)):
+		t.account.set(m.at.Index, a)
+		m.want.action = "gave " + a.Name + " the history of"
+	default:
+		return refusal(chat.NotAllowed)
+	}
+	return chat.Result{}
+}

@@ -1,0 +1,67 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// The first importer goes on with a later export. It reads all at the beginning of an update, and then takes its time, so that people
+// change what it has read. Two importers would end each other's updates.
+
+// hasNews says that a finished conversation lacks messages of the later export.
+func (im *importer) hasNews() bool {
+	w := im.c.World
+	return im == w.importers[0] && w.Checks.Level() >= chat.Upkeep && slices.ContainsFunc(im.channels, func(ch *importedChannel) bool { return im.stepsFor(ch) != nil })
+}
+
+func (im *importer) stepsFor(ch *importedChannel) (steps []chat.ImportMessage) {
+	v := im.c.World.Checks.Ledger.Model.Imported(ch.Begin.Source)
+	if v == nil || v.ID != ch.ID || v.Importing(chatmodel.Now) || v.Deleted(chatmodel.Now) {
+		return nil
+	}
+	there := v.ImportedMessages()
+	isErased := func(ordinal uint64) bool {
+		return ordinal-1 < uint64(len(there)) && there[ordinal-1].Seq <= v.Erased(chatmodel.Now)
+	}
+	for _, x := range ch.Later { // amendments come first, so they are done once a message is there
+		switch step := im.message(ch, x); {
+		case x.Late.Amends && len(there) == len(ch.Channel.Messages) && !isErased(x.Seq):
+			step.Late.Basis = v.Basis(x.Seq)
+			steps = append(steps, step)
+		case x.Seq > uint64(len(there)):
+			if step.Late.Basis = v.Basis(x.Root); isErased(x.Root) {
+				step.Root, step.Placement, step.Late.Basis = 0, chat.InConversation, chat.ImportBasis{}
+			}
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+func (im *importer) update() {
+	im.ask(replica.Operate{Command: chat.UpdateImport{}}, func(_ *transfer, r *replica.Reply) {
+		var steps []chat.ImportMessage
+		for _, ch := range im.channels {
+			steps = append(steps, im.stepsFor(ch)...)
+		}
+		for i := range steps {
+			steps[i].Late.Update, steps[i].Late.Step, steps[i].Late.Shows = r.Result.Seq, uint64(i+1), im.r.UpTo(2) == 0
+		}
+		im.sendSteps(r.Result.Seq, steps)
+	}, nil)
+}
+
+func (im *importer) sendSteps(update uint64, steps []chat.ImportMessage) {
+	if len(steps) == 0 {
+		im.operate(chat.UpdateImport{End: update}, func(chat.Result) {}, nil)
+		return
+	}
+	n := min(len(steps), im.r.LogUpTo(6))
+	im.c.Later(time.Duration(im.r.LogUpTo(200))*time.Millisecond, "importer", func() {
+		im.ask(replica.ImportMessages{List: steps[:n]}, func(*transfer, *replica.Reply) { im.sendSteps(update, steps[n:]) }, nil)
+	})
+}
