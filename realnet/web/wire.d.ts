@@ -241,6 +241,7 @@ declare namespace Sent {
   type ListRooms = {
     after?: string;
     limit?: number;
+    archived?: boolean;
   };
 
   type ListMembers = {

@@ -7501,6 +7501,7 @@ type ListRooms struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
 	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	Archived      bool                   `protobuf:"varint,150,opt,name=archived,proto3" json:"archived,omitempty"` // the archived ones instead, by id; after is then like "#ops:12"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7547,6 +7548,13 @@ func (x *ListRooms) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *ListRooms) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
 }
 
 type ListMembers struct {
@@ -17124,6 +17132,102 @@ func (x *ImportSiteReply) GetJson() []byte {
 	return nil
 }
 
+type ReadImportedRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  uint64                 `protobuf:"varint,1,opt,name=conversation,proto3" json:"conversation,omitempty"` // 0: only wait until the store has all that was acknowledged before the call
+	Ordinals      []uint64               `protobuf:"varint,2,rep,packed,name=ordinals,proto3" json:"ordinals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadImportedRequest) Reset() {
+	*x = ReadImportedRequest{}
+	mi := &file_parley_proto_msgTypes[207]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadImportedRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadImportedRequest) ProtoMessage() {}
+
+func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[207]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
+func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{207}
+}
+
+func (x *ReadImportedRequest) GetConversation() uint64 {
+	if x != nil {
+		return x.Conversation
+	}
+	return 0
+}
+
+func (x *ReadImportedRequest) GetOrdinals() []uint64 {
+	if x != nil {
+		return x.Ordinals
+	}
+	return nil
+}
+
+type ReadImportedReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Gob           []byte                 `protobuf:"bytes,1,opt,name=gob,proto3" json:"gob,omitempty"` // a list of chat.ImportedMessage
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadImportedReply) Reset() {
+	*x = ReadImportedReply{}
+	mi := &file_parley_proto_msgTypes[208]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadImportedReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadImportedReply) ProtoMessage() {}
+
+func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[208]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
+func (*ReadImportedReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{208}
+}
+
+func (x *ReadImportedReply) GetGob() []byte {
+	if x != nil {
+		return x.Gob
+	}
+	return nil
+}
+
 type ImportBatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Messages      [][]byte               `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"` // each a chat.ImportMessage, as the log has it
@@ -17133,7 +17237,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17145,7 +17249,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17158,7 +17262,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -17181,7 +17285,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17193,7 +17297,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17206,7 +17310,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -17740,10 +17844,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x04only\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04only\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x17\n" +
-	"\x06groups\x18\xd2\x01 \x01(\bR\x06groups\"7\n" +
+	"\x06groups\x18\xd2\x01 \x01(\bR\x06groups\"T\n" +
 	"\tListRooms\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"3\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1b\n" +
+	"\barchived\x18\x96\x01 \x01(\bR\barchived\"3\n" +
 	"\vListMembers\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\xa5\x05\n" +
 	"\aSummary\x12\x0e\n" +
@@ -18563,7 +18668,12 @@ const file_parley_proto_rawDesc = "" +
 	"\bmessages\x18\x02 \x03(\fR\bmessages\"\x13\n" +
 	"\x11ImportSiteRequest\"%\n" +
 	"\x0fImportSiteReply\x12\x12\n" +
-	"\x04json\x18\x01 \x01(\fR\x04json\")\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\"U\n" +
+	"\x13ReadImportedRequest\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x1a\n" +
+	"\bordinals\x18\x02 \x03(\x04R\bordinals\"%\n" +
+	"\x11ReadImportedReply\x12\x10\n" +
+	"\x03gob\x18\x01 \x01(\fR\x03gob\")\n" +
 	"\vImportBatch\x12\x1a\n" +
 	"\bmessages\x18\x01 \x03(\fR\bmessages\"r\n" +
 	"\n" +
@@ -18674,7 +18784,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xf9\t\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xc7\n" +
+	"\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
@@ -18696,7 +18807,8 @@ const file_parley_proto_rawDesc = "" +
 	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x12F\n" +
 	"\n" +
 	"ImportSite\x12\x1c.parley.v1.ImportSiteRequest\x1a\x1a.parley.v1.ImportSiteReply\x12:\n" +
-	"\x0eImportMessages\x12\x16.parley.v1.ImportBatch\x1a\x10.parley.v1.Reply\x12?\n" +
+	"\x0eImportMessages\x12\x16.parley.v1.ImportBatch\x1a\x10.parley.v1.Reply\x12L\n" +
+	"\fReadImported\x12\x1e.parley.v1.ReadImportedRequest\x1a\x1c.parley.v1.ReadImportedReply\x12?\n" +
 	"\n" +
 	"UploadFile\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12E\n" +
 	"\fDownloadFile\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x01b\x06proto3"
@@ -18714,7 +18826,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 209)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 211)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),               // 0: parley.v1.RaftKind
 	(Placement)(0),              // 1: parley.v1.Placement
@@ -18935,8 +19047,10 @@ var file_parley_proto_goTypes = []any{
 	(*Relay)(nil),               // 216: parley.v1.Relay
 	(*ImportSiteRequest)(nil),   // 217: parley.v1.ImportSiteRequest
 	(*ImportSiteReply)(nil),     // 218: parley.v1.ImportSiteReply
-	(*ImportBatch)(nil),         // 219: parley.v1.ImportBatch
-	(*PostCounts)(nil),          // 220: parley.v1.PostCounts
+	(*ReadImportedRequest)(nil), // 219: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),   // 220: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),         // 221: parley.v1.ImportBatch
+	(*PostCounts)(nil),          // 222: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	16,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -19139,7 +19253,7 @@ var file_parley_proto_depIdxs = []int32{
 	164, // 197: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
 	184, // 198: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
 	204, // 199: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	220, // 200: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	222, // 200: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
 	142, // 201: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
 	139, // 202: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
 	151, // 203: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
@@ -19206,39 +19320,41 @@ var file_parley_proto_depIdxs = []int32{
 	140, // 264: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
 	196, // 265: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
 	217, // 266: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	219, // 267: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	156, // 268: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	158, // 269: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	14,  // 270: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	20,  // 271: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	161, // 272: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	13,  // 273: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	121, // 274: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	137, // 275: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	157, // 276: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	159, // 277: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	150, // 278: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	29,  // 279: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	32,  // 280: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	76,  // 281: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	126, // 282: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	126, // 283: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	85,  // 284: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	149, // 285: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	126, // 286: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	18,  // 287: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	165, // 288: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	169, // 289: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	171, // 290: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	173, // 291: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	141, // 292: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	126, // 293: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	218, // 294: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	126, // 295: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	157, // 296: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	159, // 297: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	270, // [270:298] is the sub-list for method output_type
-	242, // [242:270] is the sub-list for method input_type
+	221, // 267: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	219, // 268: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	156, // 269: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	158, // 270: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	14,  // 271: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	20,  // 272: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	161, // 273: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	13,  // 274: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	121, // 275: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	137, // 276: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	157, // 277: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	159, // 278: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	150, // 279: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	29,  // 280: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	32,  // 281: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	76,  // 282: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	126, // 283: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	126, // 284: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	85,  // 285: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	149, // 286: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	126, // 287: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	18,  // 288: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	165, // 289: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	169, // 290: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	171, // 291: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	173, // 292: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	141, // 293: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	126, // 294: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	218, // 295: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	126, // 296: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	220, // 297: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	157, // 298: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	159, // 299: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	271, // [271:300] is the sub-list for method output_type
+	242, // [242:271] is the sub-list for method input_type
 	242, // [242:242] is the sub-list for extension type_name
 	242, // [242:242] is the sub-list for extension extendee
 	0,   // [0:242] is the sub-list for field type_name
@@ -19352,7 +19468,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   209,
+			NumMessages:   211,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

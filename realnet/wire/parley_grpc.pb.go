@@ -645,6 +645,7 @@ const (
 	Admin_Preview_FullMethodName        = "/parley.v1.Admin/Preview"
 	Admin_ImportSite_FullMethodName     = "/parley.v1.Admin/ImportSite"
 	Admin_ImportMessages_FullMethodName = "/parley.v1.Admin/ImportMessages"
+	Admin_ReadImported_FullMethodName   = "/parley.v1.Admin/ReadImported"
 	Admin_UploadFile_FullMethodName     = "/parley.v1.Admin/UploadFile"
 	Admin_DownloadFile_FullMethodName   = "/parley.v1.Admin/DownloadFile"
 )
@@ -687,6 +688,8 @@ type AdminClient interface {
 	ImportSite(ctx context.Context, in *ImportSiteRequest, opts ...grpc.CallOption) (*ImportSiteReply, error)
 	// ImportMessages has the cluster store imported messages, and answers once this server has applied them.
 	ImportMessages(ctx context.Context, in *ImportBatch, opts ...grpc.CallOption) (*Reply, error)
+	// ReadImported reads imported messages back from the server's store.
+	ReadImported(ctx context.Context, in *ReadImportedRequest, opts ...grpc.CallOption) (*ReadImportedReply, error)
 	// UploadFile and DownloadFile are the calls of Files, without a device. An upload is for an imported message.
 	UploadFile(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UploadPart, UploadReply], error)
 	DownloadFile(ctx context.Context, in *DownloadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DownloadPart], error)
@@ -898,6 +901,16 @@ func (c *adminClient) ImportMessages(ctx context.Context, in *ImportBatch, opts 
 	return out, nil
 }
 
+func (c *adminClient) ReadImported(ctx context.Context, in *ReadImportedRequest, opts ...grpc.CallOption) (*ReadImportedReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadImportedReply)
+	err := c.cc.Invoke(ctx, Admin_ReadImported_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) UploadFile(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UploadPart, UploadReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Admin_ServiceDesc.Streams[2], Admin_UploadFile_FullMethodName, cOpts...)
@@ -968,6 +981,8 @@ type AdminServer interface {
 	ImportSite(context.Context, *ImportSiteRequest) (*ImportSiteReply, error)
 	// ImportMessages has the cluster store imported messages, and answers once this server has applied them.
 	ImportMessages(context.Context, *ImportBatch) (*Reply, error)
+	// ReadImported reads imported messages back from the server's store.
+	ReadImported(context.Context, *ReadImportedRequest) (*ReadImportedReply, error)
 	// UploadFile and DownloadFile are the calls of Files, without a device. An upload is for an imported message.
 	UploadFile(grpc.BidiStreamingServer[UploadPart, UploadReply]) error
 	DownloadFile(*DownloadRequest, grpc.ServerStreamingServer[DownloadPart]) error
@@ -1034,6 +1049,9 @@ func (UnimplementedAdminServer) ImportSite(context.Context, *ImportSiteRequest) 
 }
 func (UnimplementedAdminServer) ImportMessages(context.Context, *ImportBatch) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportMessages not implemented")
+}
+func (UnimplementedAdminServer) ReadImported(context.Context, *ReadImportedRequest) (*ReadImportedReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadImported not implemented")
 }
 func (UnimplementedAdminServer) UploadFile(grpc.BidiStreamingServer[UploadPart, UploadReply]) error {
 	return status.Error(codes.Unimplemented, "method UploadFile not implemented")
@@ -1372,6 +1390,24 @@ func _Admin_ImportMessages_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_ReadImported_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadImportedRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ReadImported(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ReadImported_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ReadImported(ctx, req.(*ReadImportedRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_UploadFile_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(AdminServer).UploadFile(&grpc.GenericServerStream[UploadPart, UploadReply]{ServerStream: stream})
 }
@@ -1460,6 +1496,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ImportMessages",
 			Handler:    _Admin_ImportMessages_Handler,
+		},
+		{
+			MethodName: "ReadImported",
+			Handler:    _Admin_ReadImported_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
