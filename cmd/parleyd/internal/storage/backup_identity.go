@@ -42,7 +42,7 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 			}
 			return ""
 		}
-		if slices.Contains(*files, "-") && (slices.Contains(args, "-") || flag("cluster") == "-" || flag("since") == "-") {
+		if slices.Contains(*files, "-") && (slices.Contains(args, "-") || flag("cluster") == "-" || flag("since") == "-" || flag("from") == "-") {
 			return cli.Usage("only one thing can come from standard input: give --identity a file")
 		}
 		var a backupAccess
