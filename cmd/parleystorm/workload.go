@@ -70,7 +70,10 @@ func workloadAt(level uint8) []operation {
 	if level < chat.Teams {
 		return workload
 	}
-	return slices.Concat(workload, teamsWorkload)
+	if level < chat.Upkeep {
+		return slices.Concat(workload, teamsWorkload)
+	}
+	return slices.Concat(workload, teamsWorkload, upkeepWorkload)
 }
 
 // teamsWorkload needs feature level chat.Teams.
@@ -114,6 +117,10 @@ var teamsWorkload = []operation{
 	}},
 	{"share-history", 3, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.ShareHistory}) }},
 	{"hide-history", 2, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.HideHistory}) }},
+}
+
+// upkeepWorkload needs feature level chat.Upkeep.
+var upkeepWorkload = []operation{
 	{"room-option", 2, func(p *person) bool {
 		return p.do(chat.SetRoomOption{Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")}, Option: chat.RoomOption(1 + p.random.IntN(2)), On: p.random.IntN(3) == 0})
 	}},
