@@ -279,6 +279,7 @@ func TestTooLateSaysWhatElse(t *testing.T) {
 	p.wrap = func(link app.Link) app.Link { return tooLate{link} }
 	p.does("bob unsend #ops 2", exit.Refused, "parley remove '#ops' 2", "take-back")
 	p.does("bob unsend ada 1", exit.Refused, "to report it")
+	p.does("bob edit ada 1 new", exit.Refused, "the setting edit, which operators change")
 	p.operate(chat.Set{Name: "take-back", Value: "always"})
 	p.does("bob edit ada 1 new", exit.Refused, "parley unsend ada 1")
 }

@@ -53,7 +53,7 @@ func create(name string) ChangeRoom { return ChangeRoom{Op: CreateRoom, Room: Wh
 // Each limit takes the ends of its range and nothing beyond, is kept in the rows, and needs level Teams.
 func TestSetEveryLimit(t *testing.T) {
 	w, older := withLimits(t), withRooms(t)
-	first := len(DefaultSettings().Describe()) + 5 // and the two texts, and those of Web Push
+	first := len(DefaultSettings().Describe()) + 6 // and backup-recipient, the two texts, and those of Web Push
 	for i, s := range w.s.DescribeSettings()[first:] {
 		least, most, _ := strings.Cut(s.Allowed, " to ")
 		for _, value := range []string{least, most, s.Value} {

@@ -62,7 +62,7 @@ func (c Set) apply(s *State, x execution) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return
 	}
-	if c.Name == takeBackName && x.device != nil && x.at.Level >= Teams { // below, there is no such setting
+	if (c.Name == takeBackName || c.Name == editName) && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) { // below, there is no such setting
 		x.out.Result.Code = NotAllowed
 		return
 	}

@@ -17,7 +17,11 @@ const DefaultBackupKeep = 7
 
 const daySec = 24 * 3600
 
-const takeBackName = "take-back"
+// Only operators set these two. An edit erases the earlier text, so either lets authors erase what they wrote long ago.
+const (
+	takeBackName = "take-back"
+	editName     = "edit"
+)
 
 // teamList has these settings. The place of one is the key of its row, so a new one comes last.
 func (s *Settings) teamList() []setting {
@@ -29,7 +33,7 @@ func (s *Settings) teamList() []setting {
 		{name: "file-quota", time: &s.FileQuota, max: maxFileQuota},
 		{name: "file-quota-cluster", time: &s.ClusterFileQuota, max: maxFileQuota},
 		{name: takeBackName, flag: &s.UnsendAlways, max: 1},
-		{name: "edit", flag: &s.EditAlways, max: 1, level: Upkeep},
+		{name: editName, flag: &s.EditAlways, max: 1, level: Upkeep},
 		{name: "hide-names", flag: &s.HideNames, max: 1, level: Upkeep},
 		{name: "guest-daily-files", time: &s.GuestDailyFiles, max: maxFileQuota, level: Upkeep},
 	}
@@ -49,7 +53,7 @@ func (s *Settings) teamOptions() []option {
 		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, size: true},
 		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, size: true},
 		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
-		{name: "edit", meaning: "how long authors can edit a message", words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
+		{name: editName, meaning: "how long authors can edit a message; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
 		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password", words: []string{"off", "on"}, flags: []*bool{names.flag}},
 		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests, unit: 1, size: true},
 	}

@@ -52,3 +52,14 @@ func TestOlderEntryKnowsNoLaterSetting(t *testing.T) {
 		}
 	}
 }
+
+// Only an operator lets authors edit at any age. At level Teams there is no such setting, as in version 0.3.
+func TestOnlyOperatorsSetEdit(t *testing.T) {
+	w, always := administeredAt(t, Teams), Set{"edit", "always"}
+	w.refused(dev("ada"), always, BadSetting)
+	w.internal(Raise{Level: Upkeep})
+	w.at.Level = Upkeep
+	w.refused(dev("ada"), always, NotAllowed)
+	equal(t, "an operator", w.operate(always).Code, OK)
+	equal(t, "stored", w.reload().Settings().EditAlways, true)
+}

@@ -69,6 +69,10 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		return refusal(chat.BadSetting)
 	case "push", "push-delay", "push-hosts":
 		return m.setPush(c)
+	case "edit":
+		if m.want.caller != nil {
+			return refusal(chat.NotAllowed)
+		}
 	case "take-back":
 		if m.want.caller != nil {
 			return refusal(chat.NotAllowed)

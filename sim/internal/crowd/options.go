@@ -67,6 +67,7 @@ func (c *crowd) choose(name string) {
 }
 
 func (c *crowd) editLate(name string) {
-	c.set("edit", pick(c, "always", "day"), "team-name", pick(c, "", name))
+	c.operate(chat.Set{Name: "edit", Value: pick(c, "always", "day")})
+	c.set("edit", "always", "team-name", pick(c, "", name)) // an administrator may set only the second
 	c.editWindow()
 }

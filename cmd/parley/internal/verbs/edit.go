@@ -190,7 +190,7 @@ func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m
 		p.Text = "a message can be changed only for a day"
 		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d", shell.Word(m.name), m.seq)
 	case !unsend:
-		p.Hint += "; the setting edit, which administrators change, can allow it at any age"
+		p.Hint += "; the setting edit, which operators change, can allow it at any age"
 	case unsend && chat.IsRoom(m.name):
 		p.Hint = fmt.Sprintf("an owner of the room or an administrator can remove it: parley remove %s %d", shell.Word(m.name), m.seq) + always
 	case unsend:

@@ -33,7 +33,7 @@ const WORDS = {
     'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
     'daily-bytes': ['Text per day', 'How many bytes one account can write in a day.'],
     'max-queue': ['Waiting messages', 'How many can wait for somebody who is away. Then further direct messages are refused.'],
-    'edit': ['Editing', 'For how long authors can edit a message. An edit erases the earlier text.'],
+    'edit': ['Editing', 'For how long authors can edit a message. An edit erases the earlier text. Only an operator can change this.'],
     'take-back': ['Taking back', 'For how long authors can take a message back. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
