@@ -154,7 +154,7 @@ var fates = []struct {
 
 // impersonalTables have rows that belong to the cluster, to a room or to a message, and share its fate.
 var impersonalTables = strings.Fields(`
-	stretch limit_value team_setting contact team_name domain certificate bucket web_push erasure
+	stretch limit_value team_setting contact team_name domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file reference imported_thread
 	import_calendar import_continued import_update import_note imported_message`)
