@@ -133,6 +133,24 @@ func TestChoicesFollowTheAccount(t *testing.T) {
 	other.until("(await import('/chat/choices.js')).savedMessages().length === 0")
 }
 
+// An account without room for another choice opens a room to which it was added. The sign stays, and the page shows no error.
+func TestAddedRoomOpensWhenChoicesAreFull(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	c.awaitLevel()
+	other := c.person(chat.Signup{Name: "ada"})
+	other.submit(1000, func(i int) chat.Command { return chat.SetChoice{Key: fmt.Sprint("saved:1:", i+1), Value: "1"} })
+	other.do(chat.Logout{})
+	ada := open(t, c.url).signIn("ada", password)
+	ada.sees("#title", "#general")
+	c.person(chat.Signup{Name: "bob"}).createRoom("#ops", "ada")
+	ada.sees(".added", "new")
+	ada.openConversation("#ops")
+	ada.outboxIsEmpty()
+	ada.sees(".added", "new")
+	ada.is("!all('#toast p').length")
+}
+
 // Threads shows the new replies, marks them as read, and takes answers and files.
 func TestThreadsViewTakesAnswers(t *testing.T) {
 	tier.Nightly(t, "page")

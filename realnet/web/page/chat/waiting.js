@@ -79,7 +79,7 @@ async function askForTheRest() {
 }
 
 /** acceptRoom ends the sign of a room to which the user was added. @param {Sign} [sign] */
-export const acceptRoom = (sign) => sign?.added && choose(`opened:${sign.c.id}`, `${sign.c.read}`);
+export const acceptRoom = async (sign) => sign?.added && choose(`opened:${sign.c.id}`, `${sign.c.read}`);
 
 /** @param {import('./activity.js').Subject} m the root of a thread */
 function note(m) {
@@ -155,7 +155,7 @@ on('push', ({ event, message }) => {
   if (message) unread.pushed(message, state.me.uid);
   if (event.kind === 'EVENT_KIND_EDIT') recountSoon();
 });
-on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)));
+on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)).catch(() => {})); // at worst the sign stays
 on('drafted', loadDrafts);
 on('changed', (c) => drafts.some((d) => !d.conversation && d.name === c.name) && loadDrafts());
 for (const event of /** @type {const} */ (['changed', 'chosen', 'seen'])) on(event, recountSoon);
