@@ -324,7 +324,7 @@ func TestRoomSettings(t *testing.T) {
 	bob.sees("#title", long)
 	bob.look("room-long-name")
 	ada.clicks("Free", "Free the name")
-	ada.until("all('.setting').length === 4") // name, history, webhooks, retention
+	ada.until("texts('.setting b').includes('History') && !texts('.setting b').includes('Old name')")
 	ada.clicks("Hide history", "Hide")
 	bob.shows()
 

@@ -180,8 +180,8 @@ func TestActivityLooks(t *testing.T) {
 	}
 	zoe.say("#general", "> about 4 min\nThat fits into the coffee break.")
 	ada.click("🚀 2")
-	ada.sees(".replies", "2 new")
 	ada.sees(".body", "coffee")
+	ada.sees(".replies", "1 new") // she has read the other reply in the room
 	ada.focusOn("@ada does it need downtime any downtime? @Bob Okafor says no, see #general")
 	realnettest.Until(t, "ada to see that Zoë types", func() bool { // the news of it may be lost, and lasts only seconds
 		_, err := zoe.Ask(t.Context(), replica.Typing{In: general}, false)

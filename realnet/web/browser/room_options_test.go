@@ -34,5 +34,5 @@ func TestRoomOptionsTeamNameAndQuietDays(t *testing.T) {
 	bob.until("all('#notify-day-6, #notify-day-0').map((box) => box.click()).length") // both before the first answer
 	other := open(t, c.url)
 	other.sees(".card", "<b>Acme</b> & Co")
-	bob.until("(await import(performance.getEntriesByType('resource').find((e) => e.name.includes('notifications/account.js')).name)).settings().quietDays === 65")
+	bob.until("(await importFile('parts/notifications/account.js')).settings().quietDays === 65")
 }

@@ -90,7 +90,9 @@ func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
 	bobsThread.press("Send")
 	adasThread.holds("question", "before", "just before", "after")
 	ada.until("all('#thread .attach').length") // a stop of Tab that is loaded on demand
-	ada.keys("for all\t \t\t\r")
+	ada.keys("for all\t ")
+	ada.tabTo("Send")
+	ada.keys("\r")
 	bobsThread.holds("question", "before", "just before", "after", "for all")
 	adasThread.endsWith("for all") // or Up would edit an earlier one
 	ada.is("!all('#thread input')[0].checked")
