@@ -33,6 +33,8 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("bob", 0, "user suspend ada", `(?s)alerts in #ops, builds in #ops.*no other owner: #ops.*digest`)
 	p.prints("bob", 0, "people ada", "suspended")
 	p.prints("bob", 0, "room members ops", `ada \(owner\) \(suspended\)`)
+	p.prints("bob", 0, "room info ops", `owners: +ada \(suspended\)`)
+	p.prints("bob", 0, "room info ops --json", `"owners":\["ada"\]`)
 	p.prints("bob", 0, "send ada urgent", "ada is suspended, and cannot read this")
 	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"why":"maker suspended"`)
 	p.prints("bob", exit.Usage, "user erase ada", "end for good")

@@ -4,6 +4,7 @@ package departure
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -109,7 +110,30 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 	if len(before.Bots) > 0 {
 		lines = append(lines, fmt.Sprintf("these bots need a new token: %s. To make one: %s", list(before.Bots), command("bot token NAME")))
 	}
+	if rooms := ownedByBots(before); rooms != "" {
+		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s", rooms, command("user offboard BOT --to NAME")))
+	}
+	if mayBeOffboarded(before) {
+		lines = append(lines, fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
+			c.Name, command("bot list")))
+	}
 	return append(lines, ofAdministrator(before, command)...)
+}
+
+// ownedByBots names the account's rooms whose other owners are all bots of which it got the tokens.
+func ownedByBots(b *chat.Belongings) string {
+	var names []string
+	for _, r := range b.Rooms {
+		if len(r.Owners) > 0 && !slices.ContainsFunc(r.Owners, func(owner string) bool { return !slices.Contains(b.Bots, owner) }) {
+			names = append(names, r.Name)
+		}
+	}
+	return list(names)
+}
+
+// mayBeOffboarded says that this can be a repeat. If a failover took the first answer, nobody has been told what is left to do.
+func mayBeOffboarded(b *chat.Belongings) bool {
+	return (b.Suspended || b.Deleted) && !b.Admin && len(b.Hooks) == 0
 }
 
 // Listed is chat.Belongings as JSON. No list is null.

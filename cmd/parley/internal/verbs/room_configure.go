@@ -123,14 +123,19 @@ func describeRoom(where chat.Where) cluster.Job {
 		room := l.Conversations[0]
 		rule, sentence := historyRule(room)
 		info := roomInfoJSON{render.RoomObject(room), rule, []string{}, append([]string{}, l.OldNames...)}
+		var owners []string
 		for _, m := range l.Members {
-			if m.Owner && !m.Suspended {
-				info.Owners = append(info.Owners, m.Name)
+			if !m.Owner {
+				continue
+			}
+			info.Owners, owners = append(info.Owners, m.Name), append(owners, m.Name)
+			if m.Suspended {
+				owners[len(owners)-1] += " (suspended)"
 			}
 		}
 		list := func(names []string) string { return safe.Text(cmp.Or(strings.Join(names, ", "), "none")) }
 		r.Add(info, fmt.Sprintf("%s: %s\nowners:    %s\nold names: %s\nhistory:   %s\nretention: %s",
-			safe.Text(room.FullName()), render.RoomLine(room), list(info.Owners), list(info.OldNames), sentence, overview.Retention(room.RetentionSec)))
+			safe.Text(room.FullName()), render.RoomLine(room), list(owners), list(info.OldNames), sentence, overview.Retention(room.RetentionSec)))
 		return r, nil
 	}
 }

@@ -57,6 +57,10 @@ async function showDone(b, did, isShown) {
     part('Rooms', (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')), 'Under Rooms, you can make a member the owner of a room that has none.'),
     !did.endHooks && part('Webhooks', b.hooks.map(renderHook), `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`),
     part('Bots', b.bots, `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`),
+    part('Rooms that only these bots own', b.rooms.filter((r) => r.owners.length > 0 && r.owners.every((name) => b.bots.includes(name))).map((r) => renderRoom(r, '')),
+      'To hand them to a person, offboard the bots too.'),
+    b.suspended && !b.admin && b.hooks.length === 0 // the answer to the first attempt may have been lost
+      && el('p.hint', `If ${b.name} was offboarded before, bots may still need new tokens, and webhooks new URLs. See Accounts and Webhooks.`),
     el('div.buttons', button('Done', closeDialog, '.primary')));
 }
 
