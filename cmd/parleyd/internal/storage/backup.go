@@ -490,7 +490,7 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 				if h.Settings.BackupEverySec == 0 {
 					fmt.Fprintln(io.Err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
 				}
-				reportNextBackups(io.Err, file, b)
+				reportNextBackups(cmd.Context(), io.Err, file, b)
 				if hasDomain(b) {
 					fmt.Fprintln(io.Err, "the server will serve the backup's domain on port 443. For a drill, start it with --web off")
 				}
@@ -509,13 +509,15 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 }
 
 // reportNextBackups says where the restored cluster's backups differ from what its operator may expect.
-func reportNextBackups(w io.Writer, file string, b *backup.Backup) {
+func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
 	if at, err := bucket.Parse(file); err == nil {
 		folder, _ := at.Split()
 		fmt.Fprintf(w, "warning: new backups do not go to this bucket. Unless this is a drill, start the server once with --backups %s\n", shell.Path(folder.String()))
 	}
 	if encryptsBackups(b) {
 		fmt.Fprintln(w, "scheduled backups will be encrypted for the keys that were set when this one was made. Leave no secret key on this machine")
+	} else if bucket.IsURL(file) || accessOf(ctx).identities != nil {
+		fmt.Fprintln(w, "warning: scheduled backups will not be encrypted, because backup-recipient was off when this one was made. Set it before they go to a bucket")
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -49,14 +50,21 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	found := 0
+	found, otherHistory := 0, false
 	for _, f := range folders {
-		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftover) bool { return named && !*d.kinds[l.kind] })
+		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftover) bool {
+			stays, why := d.stays(ctx, f, l, named)
+			if why != "" {
+				fmt.Fprintln(io.Err, "warning:", cli.OneLine(f.path(l.name)+" stays: "+why))
+			}
+			return stays
+		})
 		if found += len(f.leftovers); d.yes {
 			err = errors.Join(err, f.deleteLeftovers(ctx, io))
 			continue
 		}
 		for _, l := range f.leftovers {
+			otherHistory = otherHistory || l.kind == ofOtherHistory
 			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.kind.flag, cli.OneLine(f.path(l.name)), cli.Either(l.plain, "  unencrypted", ""))
 		}
 	}
@@ -64,11 +72,35 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 		fmt.Fprintln(io.Err, "there are no such backups")
 	} else if !d.yes {
 		fmt.Fprintf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n", cli.Either(named, "", "their flag and "))
-		if *d.kinds[ofOtherHistory] {
-			fmt.Fprintln(io.Err, "warning: they may hold what this cluster has lost. In a drill they are the live cluster's")
+		if otherHistory {
+			fmt.Fprintln(io.Err, "warning: those of --before-restore may hold what this cluster has lost. In a drill they are the live cluster's")
 		}
 	}
 	return err
+}
+
+// stays reports whether the command leaves l alone. It says why if the operator may expect l to go. named: the flags name some kinds.
+func (d *deleteFlags) stays(ctx context.Context, f *backupFolder, l leftover, named bool) (stays bool, why string) {
+	switch {
+	case named && !*d.kinds[l.kind]:
+		return true, cli.Either(l.plain && *d.kinds[unencrypted], "it is unencrypted too, but needs --"+l.kind.flag, "")
+	case l.kind == renamed && !f.isOfThisCluster(ctx, l.name):
+		return true, "nothing shows that it is a backup of this cluster. If nobody needs it, delete it yourself"
+	}
+	return false, ""
+}
+
+// isOfThisCluster reports whether a file's head or manifest names this cluster. Other clusters and other programs may share the
+// folder, and their files can end in .backup too.
+func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
+	entries, _ := f.entries(ctx) // without them, the file stays
+	i := slices.IndexFunc(entries, func(e fs.FileInfo) bool { return e.Name() == name })
+	if i < 0 {
+		return false
+	}
+	b := &backupFile{name: name, info: entries[i]}
+	f.read(ctx, b, time.Now())
+	return b.head.Cluster == f.own[f.prefix]
 }
 
 // find returns the server's folders with their leftovers.

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -126,5 +127,45 @@ func TestFormerFolderIsNotThePresentOne(t *testing.T) {
 		if folders, unlisted := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != want || unlisted != nil {
 			t.Errorf("with %s there are %d former folders, want %d: %q", dir, len(folders), want, unlisted)
 		}
+	}
+}
+
+// backup delete --renamed spares the files of other clusters and programs. --unencrypted names the unencrypted backups that it leaves.
+func TestDeleteSparesFilesOfOthers(t *testing.T) {
+	t.Parallel()
+	n, data := newNights(t), t.TempDir()
+	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
+	n.must(err)
+	home := realnet.Home{Birth: birth, ID: 1}
+	n.must(realnet.CreateHome(data, home, func(string, *realnet.Home) error { return nil }))
+	n.must(setup.Remember(data, setup.Remembered{"backups": setup.Off, clusterRecipient: someKey}))
+	n.must(rememberFormerFolder(data, n.dir))
+	n.write(filepath.Join(n.dir, "ours.backup"), &home, n.clock, 1)
+	n.write(filepath.Join(n.dir, "theirs.backup"), homeOf(2, 1), n.clock, 1)
+	n.must(os.WriteFile(filepath.Join(n.dir, "postgres.backup"), []byte("PGDMP and a database"), 0o600))
+	for _, c := range [][2]string{{"--unencrypted", "ours.backup stays: it is unencrypted too"}, {"--renamed", "theirs.backup stays"}} {
+		var said strings.Builder
+		cmd := newBackupDelete(cli.Stdio{Out: &said, Err: &said})
+		cmd.SetArgs([]string{c[0], "--yes", "--data", data})
+		if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(said.String(), c[1]) {
+			t.Errorf("%s: %v: %s", c[0], err, &said)
+		}
+	}
+	for name, want := range map[string]bool{"ours.backup": false, "theirs.backup": true, "postgres.backup": true} {
+		if cli.Exists(n.dir, name) != want {
+			t.Errorf("%s exists: %v, want %v", name, !want, want)
+		}
+	}
+}
+
+// A backup from before backup-recipient was set brings back a cluster without it. The restore says so when it recommends the bucket.
+func TestRestoreWarnsThatEncryptionIsOff(t *testing.T) {
+	t.Parallel()
+	var said strings.Builder
+	b := new(backup.Backup)
+	b.Rows = make([]int, len(replica.Catalogue()))
+	reportNextBackups(t.Context(), &said, "http://127.0.0.1:1/chat/old.backup", b)
+	if !strings.Contains(said.String(), "will not be encrypted") {
+		t.Error(said.String())
 	}
 }
