@@ -43,19 +43,6 @@ func (sp *spec) endDevices(s *state, st *step) outcome {
 	return outcome{account: acct}
 }
 
-// replaces says that o is a login which has closed the device To, because the account had too many.
-func (o *operation) replaces() bool { return o.op == opLogin && o.text() != "" }
-
-// replace says whether a takeover gets a place under multi. That takes feature level 8, and which device was idle longest depends on
-// times that no history has. So the call names that device. If it names none, the answer is believed.
-func (sp *spec) replace(s *state, st *step, open []int32) bool {
-	i := slices.IndexFunc(open, func(dev int32) bool { return sp.devices[dev] == st.text() })
-	if i >= 0 {
-		s.close(open[i])
-	}
-	return i >= 0 || st.ok() && !st.replaces()
-}
-
 // closeWhere closes devices of an account, and ends their lease.
 func (sp *spec) closeWhere(s *state, acct int32, goes func(dev int32) bool) {
 	for _, dev := range sp.openDevices(s, acct) {

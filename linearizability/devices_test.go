@@ -6,6 +6,7 @@ import "testing"
 func TestDevicesThatOthersClose(t *testing.T) {
 	const (
 		two   = "d3 login ann = 11 1 0 @13;"
+		taken = two + "d4 login! ann = 11 1 0 @14;" // as clients record it: without the device that ends
 		three = "d3 login! ann = 11 2 0 @13; d4 login! ann = 11 3 0 @14;"
 	)
 	for _, test := range []struct {
@@ -23,6 +24,16 @@ func TestDevicesThatOthersClose(t *testing.T) {
 		{multi(), two + "d4 login! ann>d3 = 11 1 0 @14; d3 passwd = @15", Illegal},
 		{multi(), two + "d4 login! ann>d2 = 11 1 0 @14", Illegal},
 		{multi(), two + "sub 1 d3 0; d4 login! ann>d3 = 11 1 0 @14; d2 send ann m1 = 11,12#1 @15; phase drained", Pass},
+		{multi(), taken + "d3 passwd ! E_NO_SESSION @15; d1 passwd = @16", Pass},
+		{multi(), taken + "d3 passwd = @15; d1 passwd ! E_NO_SESSION @16", Pass},
+		{multi(), taken + "d3 passwd ! E_NO_SESSION @15", Pass},
+		{multi(), taken + "d4 logout = @15; d5 login ann = 11 1 0 @16", Pass},
+		{multi(), taken + "d1 passwd = @15; d5 login! ann = 11 1 0 @16; d1 passwd ! E_NO_SESSION @17; d3 passwd ! E_NO_SESSION @18", Pass},
+		{multi(), taken + "d1 passwd = @15; d3 passwd = @16", Illegal},
+		{multi(), taken + "d1 passwd ! E_NO_SESSION @15; d3 passwd ! E_NO_SESSION @16", Illegal},
+		{multi(), taken + "d3 passwd = @15; d3 passwd ! E_NO_SESSION @16", Illegal},
+		{multi(), taken + "d4 passwd ! E_NO_SESSION @15", Illegal},
+		{multi(), "d3 login! ann = 11 1 0 @13; d1 passwd ! E_NO_SESSION @14", Illegal},
 		{multi(), two + "d1 logout = @14; d4 login ann ! E_TOO_MANY_DEVICES @15", Illegal},
 		{multi(), "a: d3 login ann; a info; d4 login ann ! E_TOO_MANY_DEVICES @15", Pass},
 		{multi(), two + "d1 passwd! = @14; d3 passwd ! E_NO_SESSION @15; d1 passwd = @16; d2 passwd = @17", Pass},

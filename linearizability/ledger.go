@@ -94,8 +94,8 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 		} else {
 			w.end(out.account, st.device, at)
 		}
-		if st.replaces() {
-			w.endSessions(st.operation, out.account, at)
+		if st.Takeover {
+			w.endReplaced(out.account, at)
 		}
 		w.begin(st, out.account)
 	case opLogout:

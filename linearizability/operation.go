@@ -206,6 +206,7 @@ type record struct {
 	process map[*operation]uint64 // under a skew only: who called
 
 	rooms roomFacts
+	uses  map[string]deviceUse
 
 	// See noteSetting.
 	loginChanges          bool
@@ -301,6 +302,7 @@ func newRecord(h *History) *record {
 	r.keep(w.all, w.gone)
 	r.foldPosts()
 	r.rooms = newRoomFacts(r.ops)
+	r.uses = r.deviceUses()
 	return r
 }
 
