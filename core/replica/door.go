@@ -160,7 +160,7 @@ func (m *Machine) identify(now time.Duration, w *waiting, out *Output) {
 		m.prove(now, w, out)
 	case standing == session.Stranger && w.first() && session.Token(chat.InfoOf(c.Command).Token) == c.Token:
 		if !w.charged {
-			if m.tooManyLogins(now, c, out) {
+			if !m.hidesNames() && m.tooManyLogins(now, c, out) {
 				return
 			}
 			if code, after := m.rateContact(now, c.Origin); code != "" {

@@ -110,6 +110,12 @@ func (m *Machine) askHash(w waiting, out *Output) {
 	out.Hashes = append(out.Hashes, Hash{ID: id, Conn: w.call.Conn, Call: w.call.ID})
 }
 
+// hidesNames says that a login learns nothing of an account before its password is found right, not even that it is at max-logins.
+func (m *Machine) hidesNames() bool {
+	set := m.chat.Settings()
+	return set.HideNames && !set.OpenAuth
+}
+
 func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 	w, ok := m.door.secrets[in.ID]
 	if !ok {
@@ -118,7 +124,7 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 	delete(m.door.secrets, in.ID)
 	m.countGuess(&w, !in.OK && !in.Busy, out)
 	_, login := w.call.Command.(chat.Login)
-	hidden := login && m.chat.Settings().HideNames
+	hidden := login && m.hidesNames()
 	unknownName := login && w.evidence.Version == 0 && !hidden // the log refuses it
 	passwd := chat.InfoOf(w.call.Command).SetsPassword
 	switch {
@@ -137,6 +143,8 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 			r.Why = "wrong name or password"
 		}
 		m.reply(&w.call, r, out)
+	case hidden && m.sessions.Authenticate(w.call.Device, w.call.Token) == session.Stranger && m.tooManyLogins(now, &w.call, out):
+		m.door.traceless(w.origin())
 	case passwd:
 		m.askHash(w, out)
 	default:

@@ -33,6 +33,23 @@ func TestHiddenNames(t *testing.T) {
 	}
 }
 
+// With hide-names, only somebody with the password learns that an account is at max-logins.
+func TestHiddenNameAtMaxLogins(t *testing.T) {
+	a := start(t, func(s *chat.Settings) { s.OpenAuth, s.HideNames, s.SendPerSec = false, true, 5 })
+	a.apply(administrator(a), chat.Set{Name: "max-logins", Value: "1"})
+	a.slow = true
+	login := func(n byte, right bool) replica.Reply {
+		p := device(n)
+		a.step(replica.Calls{List: []replica.Call{{Conn: 9, ID: uint64(n), Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "there",
+			Command: chat.Login{Name: "bob", Token: chat.Token(p.tok), Takeover: true}}}})
+		a.step(replica.Verified{ID: a.unseen[len(a.unseen)-1].ID, OK: right})
+		return a.replies[len(a.replies)-1]
+	}
+	a.want(login(10, true), session.Applied, "")
+	a.want(login(11, false), session.NotApplied, string(replica.BadPassword))
+	a.want(login(12, true), session.NotApplied, string(replica.Rate))
+}
+
 // Thousands of threads are marked at once, and conversations after them. A flood still gets only the rate.
 func TestMarksOfThreadsDoNotWait(t *testing.T) {
 	a := start(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 5, 20 })
