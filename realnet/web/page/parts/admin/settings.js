@@ -78,7 +78,7 @@ const CHOICES = {
   'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
   'auth=password': 'Needed', 'auth=open': 'None', 'hide-names=on': 'On', 'hide-names=off': 'Off',
   'take-back=day': 'For a day', 'take-back=always': 'At any age', 'edit=day': 'For a day', 'edit=always': 'At any age',
-  'push=on': 'On', 'push=off': 'Off', 'backup-recipient=off': 'Off',
+  'push=on': 'On', 'push=off': 'Off',
 };
 
 /** @param {string} digits */
@@ -94,7 +94,7 @@ function describe({ name, value, allowed, meaning }, unlimited) {
     text: unlimited && meaning.includes('off where send-rate is 0') ? `${text} Off while “Messages per second” is 0.` : text,
     choices: /^(\w+, )*\w+ or \w+$/.test(allowed) ? allowed.split(/, | or /) : null,
     fixed: meaning.endsWith('; fixed') || meaning.endsWith('only operators set it'),
-    shown: CHOICES[`${name}=${value}`] ?? (range ? grouped(value) : value || 'Not set'),
+    shown: CHOICES[`${name}=${value}`] ?? (range ? grouped(value) : name === 'backup-recipient' && value === 'off' ? 'Off' : value || 'Not set'),
   };
 }
 
