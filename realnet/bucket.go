@@ -43,6 +43,7 @@ type Outside struct {
 	BucketInherited, DomainInherited bool
 
 	PushInherited bool // it sends no notifications: its key and its subscriptions may be the ancestor's
+	KeysInherited bool // it revokes nothing: the domain's keys may be the ancestor's, even under another name
 }
 
 // ReadOutside asks the server that runs in dir.
@@ -53,12 +54,12 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	}
 	r, err := askPage(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
-	return Outside{b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited()}, err
+	return Outside{b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(), r.GetKeysInherited()}, err
 }
 
 // Outside implements the wire's Admin.
 func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.OutsideReply, error) {
-	return readChat(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
+	reply, err := readChat(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
 		b := s.Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
@@ -67,6 +68,10 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		}
 		return r
 	})
+	if err == nil && reply.Domain != "" {
+		reply.KeysInherited, err = a.server.restoreIsUnconfirmed(ctx)
+	}
+	return reply, err
 }
 
 // TryBucket has the server that runs in dir list a bucket, with its own credentials. With write it also stores, reads and deletes

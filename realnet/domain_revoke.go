@@ -3,7 +3,13 @@ package realnet
 import (
 	"context"
 	"errors"
+	"math"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"parley/core/chat"
+	"parley/core/row"
 	"parley/realnet/wire"
 )
 
@@ -36,8 +42,7 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 	if err != nil {
 		return nil, err
 	}
-	// A drill that got another name still has the original's keys, so all else that it has inherited counts too.
-	if outside.GetDomainInherited() || outside.GetPushInherited() || outside.GetBucket() != "" && outside.GetBucketEpoch() != a.server.home.Epoch {
+	if outside.GetKeysInherited() {
 		return &wire.RevokeDomainReply{Unconfirmed: true}, nil
 	}
 	reply := new(wire.RevokeDomainReply)
@@ -45,4 +50,31 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 		reply.Problem = problemOf(err)
 	}
 	return reply, nil
+}
+
+// restoreIsUnconfirmed says that the cluster was made from another one, and that its record of actions has no ConfirmRestore since.
+// Domain.Inherited cannot tell: a new name ends that, and keeps the ancestor's account and certificates.
+func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
+	fork := s.home.fork()
+	if fork == 0 {
+		return false, nil
+	}
+	if err := s.awaitStored(ctx); err != nil {
+		return true, err
+	}
+	for before := uint64(math.MaxInt64); before > fork; {
+		page, err := s.store.Rows([]row.Range{chat.ActionRange(before, 500)})
+		if err != nil {
+			return true, status.Errorf(codes.Internal, "read the record of actions: %v", err)
+		}
+		before = 0
+		for _, r := range page.Sets[0] {
+			action := chat.ActionOf(r)
+			if action.Index > fork && action.Kind == chat.InfoOf(chat.ConfirmRestore{}).Name {
+				return false, nil
+			}
+			before = action.Index
+		}
+	}
+	return true, nil
 }

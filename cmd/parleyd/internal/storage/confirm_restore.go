@@ -40,8 +40,14 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 		return err
 	}
 	if o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""; !o.BucketInherited && !o.DomainInherited && !o.PushInherited {
-		fmt.Fprintln(io.Out, "nothing waits for a confirmation")
-		return nil
+		if !o.KeysInherited {
+			fmt.Fprintln(io.Out, "nothing waits for a confirmation")
+			return nil
+		}
+		if !yes { // the cluster works fully, so a script must not fail here
+			fmt.Fprintln(io.Out, "nothing waits for a confirmation, except parleyd domain off --revoke. If the old cluster has stopped for good and this is no drill, add --yes")
+			return nil
+		}
 	}
 	if err := askWhetherReplaces(ctx, io, o, yes, "--yes"); err != nil {
 		return err
@@ -66,6 +72,9 @@ func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, gi
 	}
 	if o.DomainInherited {
 		fmt.Fprintf(io.Err, "  - orders and renews the certificates of %s\n", o.Domain)
+	}
+	if o.KeysInherited {
+		fmt.Fprintln(io.Err, "  - lets parleyd domain off --revoke revoke all certificates that it has, also the old cluster's")
 	}
 	if o.PushInherited {
 		fmt.Fprintln(io.Err, "  - sends notifications to the devices that had subscribed, also of messages that were read after the backup")
