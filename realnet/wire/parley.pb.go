@@ -14221,6 +14221,7 @@ type OutsideReply struct {
 	BucketEpoch     uint64                 `protobuf:"varint,3,opt,name=bucket_epoch,json=bucketEpoch,proto3" json:"bucket_epoch,omitempty"`   // of the cluster that may write there
 	Domain          string                 `protobuf:"bytes,4,opt,name=domain,proto3" json:"domain,omitempty"`
 	DomainInherited bool                   `protobuf:"varint,5,opt,name=domain_inherited,json=domainInherited,proto3" json:"domain_inherited,omitempty"`
+	KeysInherited   bool                   `protobuf:"varint,130,opt,name=keys_inherited,json=keysInherited,proto3" json:"keys_inherited,omitempty"` // the domain's keys may be the ancestor's, even under another name
 	PushInherited   bool                   `protobuf:"varint,250,opt,name=push_inherited,json=pushInherited,proto3" json:"push_inherited,omitempty"` // it sends no notifications until the restore is confirmed
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -14287,6 +14288,13 @@ func (x *OutsideReply) GetDomain() string {
 func (x *OutsideReply) GetDomainInherited() bool {
 	if x != nil {
 		return x.DomainInherited
+	}
+	return false
+}
+
+func (x *OutsideReply) GetKeysInherited() bool {
+	if x != nil {
+		return x.KeysInherited
 	}
 	return false
 }
@@ -18441,13 +18449,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x05write\x18\x02 \x01(\bR\x05write\"*\n" +
 	"\x0eTryBucketReply\x12\x18\n" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\"\x10\n" +
-	"\x0eOutsideRequest\"\xd9\x01\n" +
+	"\x0eOutsideRequest\"\x81\x02\n" +
 	"\fOutsideReply\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12#\n" +
 	"\rbucket_folder\x18\x02 \x01(\tR\fbucketFolder\x12!\n" +
 	"\fbucket_epoch\x18\x03 \x01(\x04R\vbucketEpoch\x12\x16\n" +
 	"\x06domain\x18\x04 \x01(\tR\x06domain\x12)\n" +
 	"\x10domain_inherited\x18\x05 \x01(\bR\x0fdomainInherited\x12&\n" +
+	"\x0ekeys_inherited\x18\x82\x01 \x01(\bR\rkeysInherited\x12&\n" +
 	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\"\xdd\x01\n" +
 	"\x0eNotifySettings\x12!\n" +
 	"\fpaused_until\x18\x01 \x01(\x03R\vpausedUntil\x12\x1d\n" +
