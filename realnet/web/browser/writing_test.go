@@ -15,7 +15,7 @@ import (
 
 func (p *tab) hasDraft(text string) {
 	p.t.Helper()
-	p.until("await ((draft) => draft === $[0] || Promise.reject(new Error('the draft is ' + draft)))(all('#text')[0].value)", text)
+	p.until("await ((draft) => draft === $[0] || Promise.reject(new Error('the draft has ' + draft.length + ' characters, and ends with ' + JSON.stringify(draft.slice(-80)))))(all('#text')[0].value)", text)
 }
 
 // withCtrl gives the text field a key with Ctrl, as soon as the page takes it.
