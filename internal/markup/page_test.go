@@ -16,6 +16,7 @@ var blockExamples = [][2]string{
 	{"# One\n### *Two*\n#ops\n# \n# of users\n####### x", "heading:One heading:Two #ops #  # of users ####### x"},
 	{"| a | b |\n|:-:|--:|\n| `x|y` | 1 \\| 2 | 3 |\n| 4 |\nend", "row center,end:a¦b row:x|y¦1 | 2¦3 row:4 end"},
 	{"a | b\n--|--\n|| @ada", "row start,start:a¦b row:¦@ada"},
+	{"a|b\n-|[-](https://a.example)", "a|b -|-"},
 	{"ls | wc\na | b\n---", "ls | wc a | b ---"},
 	{"```\n# a\na|b\n-|-\n```", " code:# a\na|b\n-|- "},
 	{"(first_last+x@mail.a.example), *o'b@a.example*.", "(<first_last+x@mail.a.example>), <o'b@a.example>."},
@@ -73,6 +74,11 @@ var pastes = []struct{ name, plain, html, want string }{
 	{"an address bar", "https://a.example/", `<a href="https://a.example/">Title</a>`, ""},
 	{"paragraphs", "a\n\nb", "<p>a</p><p>b</p>", ""},
 	{"scripts", "a b", `<a href="javascript:x()">a</a> <script>c</script><img src=x onerror="y>">b`, ""},
+	{"hidden words", "hi there", `hi <b>there</b><span style="opacity:0"> @channel</span>`, ""},
+	{"a number that only the plain text has", "pay 100 now", `pay <input value=100> <b>now</b>`, ""},
+	{"an emoji", "so good", `so <b>good</b> <img alt=":tada:">`, "so *good* :tada:"},
+	{"a tab in an address", "a b", `a <a href="https://a.example/&#9;@channel">b</a>`, "a [b](https://a.example/%09@channel)"},
+	{"an empty item", "a b", "<ul><li></li></ul>a <b>b</b>", "a *b*"},
 	{"an unknown entity", "Grüße x", `Gr&uuml;&szlig;e <a href="https://a.example">x</a>`, "Grüße x\nhttps://a.example"},
 }
 

@@ -36,9 +36,9 @@ function cellsOf(line) {
   return cells.filter((cell, i) => cells.length > 1 && !((i === 0 || i === cells.length - 1) && isBlank(cell)));
 }
 
-/** alignsOf reads the line under a table's first row, such as "--- | --:". @param {Line} [line] */
+/** alignsOf reads the line under a table's first row, such as "--- | --:". That line is not drawn, so it may have no link. @param {Line} [line] */
 function alignsOf(line) {
-  const rules = cellsOf(line).map((cell) => cell.map((span) => span.text).join('').trim());
+  const rules = cellsOf(line).map((cell) => cell.map((span) => span.text + span.target).join('').trim());
   return rules.every((rule) => /^:?-+:?$/.test(rule)) ? rules.map((rule) => (rule.endsWith('-') ? 'start' : rule[0] === ':' ? 'center' : 'end')) : [];
 }
 

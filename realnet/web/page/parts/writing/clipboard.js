@@ -22,7 +22,7 @@ export const labelled = (text, url) => `[${text.replaceAll('[', '(').replaceAll(
 /** @param {Context} outer @param {string} tag @param {string} attributes @returns {Context} */
 function enter(outer, tag, attributes) {
   const looks = `<${tag}>${attribute(attributes, 'style')}`;
-  const href = tag === 'a' ? attribute(attributes, 'href').trim() : outer.href;
+  const href = tag === 'a' ? attribute(attributes, 'href').trim().replace(/[^!-\uffff]/g, (c) => encodeURIComponent(c)) : outer.href;
   const marks = Object.entries({ '*': /^<(b|strong)>(?!.*weight: ?normal)|^<span>.*font-weight: ?(bold|[6-9])/, _: /^<(i|em)>|font-style: ?italic/, '~': /^<(s|del|strike)>|line-through/ });
   return {
     tag, href: /^(https?:\/\/|mailto:).{1,2000}$/i.test(href) ? href : '',
@@ -65,6 +65,7 @@ function runsOf(html, hasTable) {
     if (tag === 'br' && context.code) write('\n', { ...context, spaces: true });
     else if (tag === 'br' || tag === 'table') gap += '\n';
     else if (/^(p|div|li|[ou]l|h\d|tr|td|d[dt]|pre|blockquote)$/.test(tag)) gap ||= '\n';
+    if (closes && /^(li|h[1-6])$/.test(tag)) marker = ''; // an empty one must not mark the next text
     if (tag === 'li' && !closes) marker = '    '.repeat(list?.depth ?? 0) + (list?.next ? `${list.next++}. ` : '- ');
     if (/^h[1-6]$/.test(tag) && !closes) marker = `${'#'.repeat(Number(tag[1]))} `;
     if (hasTable && /^t([dhr]|able)$/.test(tag)) {
@@ -92,11 +93,11 @@ function withMarks({ text, marks = '', href, code }, i, runs) {
   return before + (fits ? marks + inner + [...marks].reverse().join('') : inner) + after;
 }
 
-/** hasLettersOf says whether text has all letters of plain, in their order. @param {string} text @param {string} plain */
-function hasLettersOf(text, plain) {
+/** hasLettersOf says whether text has all letters and digits of other, in their order. @param {string} text @param {string} other */
+function hasLettersOf(text, other) {
   const lower = text.toLowerCase();
   let at = 0;
-  return (plain.toLowerCase().match(/\p{L}/gu) ?? []).every((letter) => (at = lower.indexOf(letter, at) + 1));
+  return (other.toLowerCase().match(/[\p{L}\p{N}]/gu) ?? []).every((letter) => (at = lower.indexOf(letter, at) + 1));
 }
 
 /** pastedText gives plain itself unless html says more. If the two disagree, plain wins, and gets the addresses. @param {string} plain @param {string} html */
@@ -110,5 +111,7 @@ export function pastedText(plain, html) {
   if (runs.every((run) => (run.marks === undefined ? !run.text.trim() : !run.marks && !run.href && !run.code))) return plain;
   const text = runs.map(withMarks).join('').replace(/^· +/gm, '- ').trim();
   const hasEntities = /&\w+;/.test(text) && !/&\w+;/.test(plain);
-  return hasLettersOf(text, plain) && !hasEntities ? text : [plain, ...new Set(written.flatMap((run) => run.href || []))].join('\n');
+  // Words that only html has were hidden from the user. The name of an emoji stands for a picture.
+  const hasHidden = !hasLettersOf(plain, written.map((run) => run.text).join(' ').replace(/:[\w+-]+:/g, ''));
+  return hasLettersOf(text, plain) && !hasEntities && !hasHidden ? text : [plain, ...new Set(written.flatMap((run) => run.href || []))].join('\n');
 }
