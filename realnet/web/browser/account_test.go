@@ -99,8 +99,10 @@ func TestRefusalsAndOwnAccount(t *testing.T) {
 	toggleBlock("Unblock", "Block")
 	ada.click("Send again")
 	ada.shows("hi", "sorry")
+	ada.until("all('.attach').length") // the offer of a file needs this part
 	ada.say(strings.Repeat("ä ", 6000))
-	ada.sees("#toast", "17,999 bytes")
+	ada.sees("p", "17,999 bytes")
+	ada.click("Cancel")
 
 	ada.click("Settings")
 	ada.click("Change password")
