@@ -21,6 +21,7 @@ import (
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 )
 
 // roomVerb is what the verbs about one room have in common: parley room join, \join and the like.
@@ -290,6 +291,9 @@ func listRooms(mine, archived bool) cluster.Job {
 			rooms, err = s.AllPages(ctx, func(last chat.Summary) replica.Query {
 				return replica.ListRooms{After: last.FullName(), Archived: archived}
 			})
+		}
+		if archived && len(rooms) > 0 && !rooms[0].Archived { // a server of 0.3 ignores the field, and lists the open rooms
+			return r, problem.Refusal(session.NotApplied, "E_OLDER_SERVER", problem.Details{Why: errOlder("the one that answered")})
 		}
 		width := nameColumns(rooms)
 		for _, c := range rooms {
