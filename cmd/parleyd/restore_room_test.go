@@ -11,7 +11,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A deleted room comes back from a backup for its new owner alone, with its thread, its file and the age of its messages. What an erased
+// A deleted room comes back from an encrypted backup for its new owner alone, with its thread, its file and the age of its messages. What an erased
 // account wrote does not, and nothing else is set back.
 func TestRestoreOneRoom(t *testing.T) {
 	t.Parallel()
@@ -33,7 +33,10 @@ func TestRestoreOneRoom(t *testing.T) {
 		return r.Thread.Messages
 	}
 	before, restore := history(), "room restore plans --owner ada --from "+file
-	s.o.sees("backup create "+file, cli.ExitOK, "")
+	recipient, key := newBackupKey(t)
+	s.o.sees("backup create "+file+" --recipient "+recipient, cli.ExitOK, "")
+	s.o.sees(restore+" --yes", cli.ExitNo, "needs --identity FILE")
+	restore += " --identity " + key
 	s.o.sees(restore+" --yes", cli.ExitNo, "is not deleted")
 	s.o.sees("room delete plans --confirm plans", cli.ExitOK, "")
 	s.o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "")

@@ -60,9 +60,25 @@ func (r *run) follow() error {
 			r.followRoom(t)
 		}
 	}
+	r.nameAbsentChannels()
 	r.names = r.namesInTexts()
 	r.keep(r.workspaceKey(), workspaceNote{r.horizon, max(r.horizon, 1), r.workspace.Unnoted})
 	return r.failed
+}
+
+// nameAbsentChannels names the public rooms whose channels the export lacks. Most exports have only public channels, so that is
+// the only sign of one that has become private.
+func (r *run) nameAbsentChannels() {
+	listed := map[string]bool{}
+	for _, c := range r.conversations {
+		listed[r.people.source(c.id)] = true
+	}
+	for _, c := range r.site.Conversations {
+		channel, _, _ := strings.Cut(c.Source, "+")
+		if c.Done && c.Public && strings.HasPrefix(c.Source, r.people.source("")) && !listed[c.Source] && !listed[channel] {
+			r.report.adapt("access", "%s is not in this export, and stays public. In Slack it may be private or deleted by now", c.Name)
+		}
+	}
 }
 
 // nameStricter names where an older export gives less access. It may only seem older, because its last messages were deleted.

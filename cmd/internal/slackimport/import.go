@@ -215,7 +215,14 @@ func (r *run) makeAccounts() error {
 }
 
 func (r *run) makeAccount(who *person) error {
-	if r.older && r.updates() && !who.made && !who.existing && who.role.Lives() {
+	var note accountNote
+	r.readNote(r.accountKey(who), &note)
+	onlyInOlder := r.older && r.updates() && (!who.made || note.ToSuspend) && !who.existing && who.role.Lives()
+	if onlyInOlder {
+		// Without the note, a run that is killed before the suspension would leave an active account, and the next would invite it.
+		if err := r.writeNote(r.accountKey(who), accountNote{ToSuspend: true}); err != nil {
+			return err
+		}
 		who.suspended = true
 		r.report.adapt("access", "%s is only in this older export, and is suspended. To change that: parleyd user resume %[1]s", who.name)
 	}
@@ -239,12 +246,14 @@ func (r *run) makeAccount(who *person) error {
 		}
 		who.uid = did.UID
 	}
-	if who.suspended && who.role.Lives() && !who.existing && !(who.made && r.resumed) {
+	if onlyInOlder || who.suspended && who.role.Lives() && !who.existing && !(who.made && r.resumed) {
 		account := r.living[who.uid]
 		account.Suspended = true
 		r.living[who.uid] = account
-		_, err := r.operate(chat.Suspend{Name: who.name})
-		return err
+		if _, err := r.operate(chat.Suspend{Name: who.name}); err != nil || !onlyInOlder {
+			return err
+		}
+		return r.writeNote(r.accountKey(who), accountNote{})
 	}
 	return nil
 }

@@ -110,6 +110,7 @@ func TestErasedStaysErased(t *testing.T) {
 		}
 		c.Operate(t.Context(), chat.DeleteRoom{Room: id, Name: "#ops"})
 		wantAll(t, c.imports(later, asAda).shown(), "3 = 0 + 3", "was deleted in Parley")
+		wantAll(t, c.runs((*Export).Verify, later, asAda).Verdict(), "apart from 3 messages")
 		wantAll(t, c.imports(later, Options{WithDeletedRooms: true}).shown(), "3 = 3 + 0")
 	})
 }
@@ -139,6 +140,36 @@ func TestAccessFollowsTheLaterExport(t *testing.T) {
 		c.does(1, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "cy"})
 		c.Operate(t.Context(), chat.Resume{Name: "bob"})
 		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, and stays out", "bob: member\n", "#board [ada eve]")
+	})
+}
+
+// Somebody whom only an older export has gets no access, wherever its import is killed. An operator can still give it.
+func TestOlderExportInvitesNobodyAfterAKill(t *testing.T) {
+	older := team(record(1, "U1", "a"))
+	older["users.json"] = strings.Replace(older["users.json"], "]", `,{"id":"U4","team_id":"T1","name":"dan"}]`, 1)
+	for steps, err := 0, errKilled; errors.Is(err, errKilled); steps++ {
+		c := newCluster(t)
+		c.imports(team(record(2, "U1", "b")), Options{})
+		c.stepsLeft = steps
+		_, err = c.try(older, Options{})
+		c.stepsLeft = -1
+		if r := c.imports(older, Options{}); r.Accounts[3].Unclaimed || !strings.Contains(c.shown(), "dan: member, suspended") {
+			t.Errorf("killed after %d steps: %+v\n%s", steps, r.Accounts[3], c.shown())
+		}
+		c.Operate(t.Context(), chat.Resume{Name: "dan"})
+		c.imports(older, Options{})
+		wantNone(t, c.shown(), "suspended")
+	}
+}
+
+// An export of public channels lacks one that has become private. The report says that its room is still public.
+func TestAbsentChannelIsNamed(t *testing.T) {
+	later := team(record(2, "U1", "b"))
+	trial := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops","members":["U1"]}`, `{"id":"C2","name":"pay","members":["U1"]}`)
+	afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
+		report := c.imports(later, asAda).shown()
+		wantAll(t, report, "#pay is not in this export, and stays public")
+		wantNone(t, report, "#ops is not in this export")
 	})
 }
 

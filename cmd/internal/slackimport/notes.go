@@ -88,7 +88,8 @@ type workspaceNote struct {
 type accountNote struct {
 	Guest       bool `json:"guest,omitempty"`
 	Deactivated bool `json:"deactivated,omitempty"`
-	Suspended   bool `json:"suspended,omitempty"` // by an import
+	Suspended   bool `json:"suspended,omitempty"`  // by an import
+	ToSuspend   bool `json:"to_suspend,omitempty"` // only an older export has it, and its import has not suspended it yet
 }
 
 type roomNote struct {

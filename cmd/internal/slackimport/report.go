@@ -66,10 +66,14 @@ func (c *Changes) count(b batch) {
 
 // Verdict says in one sentence whether Slack can be closed.
 func (r *Report) Verdict() string {
-	if len(r.Lost) == 0 {
-		return "Nothing in this export would be lost by closing Slack."
+	end := "."
+	if n := r.Reasons[erasedHere]; n > 0 { // a deleted room's channel may have gone on in Slack
+		end = ", apart from " + overview.Count(n, "message") + " left out because of deletions or retention in Parley."
 	}
-	return "Closing Slack would lose " + strings.Join(r.Lost, ", ") + "."
+	if len(r.Lost) == 0 {
+		return "Nothing in this export would be lost by closing Slack" + end
+	}
+	return "Closing Slack would lose " + strings.Join(r.Lost, ", ") + end
 }
 
 func appendCount(list []string, n int, noun, rest string) []string {
