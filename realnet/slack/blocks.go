@@ -65,7 +65,7 @@ func captionOf(b node) string {
 	return withoutMentions(cmp.Or(b.text("title"), b.text("alt_text")), "")
 }
 
-var addressOrAt = regexp.MustCompile(`\bhttps?://[\w./:%?=&#+~@-]+|@[\w.-]`)
+var addressOrAt = regexp.MustCompile(`@[\w.-]|\bhttps?://[\w./:%?=&#+~@-]+`)
 
 // withoutMentions is for text in which Slack mentions nobody. An @ that would begin a name becomes a wide one, as in the names of files,
 // unless it follows one of the characters in keptAfter.

@@ -32,12 +32,12 @@ func InviteUnreachable(err error, servers []string) error {
 		a, err := netip.ParseAddrPort(server)
 		return err != nil || a.Addr().IsGlobalUnicast() && !a.Addr().IsPrivate()
 	}
-	p.Hint = "parley connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") + " must run, and be reachable from here. "
+	p.Hint = "the terminal connects to the servers' own port, and not to the page. So " + strings.Join(servers, ", ") + " must run, and be reachable from here. "
 	if slices.ContainsFunc(servers, isPublic) {
 		p.Hint += "Ask whoever runs them to open that port, or use a browser"
 	} else {
 		p.Hint += "A private address works only in its own network or a VPN. From elsewhere use a browser, " +
-			"or have the server started with --advertise PUBLIC_NAME:PORT --listen :PORT"
+			"or have the server started with:  parleyd serve --data DIR --advertise PUBLIC_NAME:PORT --listen :PORT"
 	}
 	return p
 }
