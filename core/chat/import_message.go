@@ -81,7 +81,7 @@ func (c *ImportMessage) Size() int {
 
 func (c ImportMessage) info() Info {
 	info := Info{Kind: 77, Name: "importmessage", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
-	if c.hasLaterFields() {
+	if c.hasLaterFields() || !c.Late.isZero() {
 		info.Level = Upkeep
 	}
 	return info

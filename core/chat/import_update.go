@@ -114,6 +114,10 @@ type LateImport struct {
 	Shows bool        // open pages are to look at the conversation again
 }
 
+func (l *LateImport) isZero() bool {
+	return l.Update|l.Step == 0 && !l.Amends && len(l.Withdrawn) == 0 && !l.Unpins && l.Basis == ImportBasis{} && !l.Shows
+}
+
 // ImportBasis is what a step needs of a stored message. It must have been read after the update was opened.
 type ImportBasis struct {
 	Message  Message // as in Evidence
