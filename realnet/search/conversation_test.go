@@ -68,3 +68,31 @@ func TestHooksOfOneName(t *testing.T) {
 		}
 	}
 }
+
+// An import makes a room private that is indexed as public. Once its history is hidden, that takes no place on a new member's page.
+func TestHiddenHistoryOfARoomThatWasPublic(t *testing.T) {
+	f, ops := newFixture(t, "ada", "bob"), chat.Where{Name: "#ops"}
+	f.at.Index, f.at.Level = f.at.Index+1, chat.Upkeep
+	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Upkeep}, new(chat.Outcome))
+	operate := func(cmd chat.Command) chat.Result {
+		var out chat.Outcome
+		f.at.Index++
+		if f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: f.chat.OperatorSeq() + 1, Command: cmd}, &out); out.Result.Code != chat.OK {
+			t.Fatalf("%+v: %s", cmd, out.Result.Code)
+		}
+		f.store(out.Effects)
+		return out.Result
+	}
+	ada, _ := f.chat.Lookup("ada")
+	id := operate(chat.BeginImport{Source: "C1", Name: ops.Name}).Conversation
+	operate(chat.FinishImport{Conversation: id, Name: ops.Name, Members: []chat.UID{ada}, Owners: []chat.UID{ada}})
+	open := f.say("ada", chat.General, "word")
+	a, b, c := f.say("ada", "#ops", "word"), f.say("ada", "#ops", "word"), f.say("ada", "#ops", "word")
+	f.finds("bob", "word", c, b, a)
+	operate(chat.AdjustImport{Op: chat.AdjustMakePrivate, Room: id})
+	f.do("ada", chat.ConfigureRoom{Op: chat.HideHistory, Room: ops}, nil)
+	f.do("ada", chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, nil)
+	since := f.say("ada", "#ops", "word")
+	f.finds("bob", "word", since, open)
+	f.finds("ada", "word", since, c, b)
+}

@@ -37,7 +37,7 @@ var errOtherFormat = errors.New("it is of another version")
 // the same progress table, and so sees that a file is another's.
 //
 // Dates need not grow with the entries, because a clock may be put back. So day only narrows the entries that a search looks at,
-// and origin decides.
+// and origin decides. Only older versions read origin.private: an import can make a room private after it is indexed.
 //
 // Forgetting needs three pragmas. With auto_vacuum the file has no free pages. With secure_delete a page that is used again holds
 // nothing from before. With temp_store no term is written to a temporary file.
@@ -62,7 +62,7 @@ WITH hit AS MATERIALIZED (
 	AND (?5 OR (SELECT date >= ?6 AND date < ?7 AND conversation NOT IN (SELECT value FROM json_each(?8))
 		FROM origin WHERE origin.id = $part.rowid))
 	ORDER BY rowid DESC LIMIT ?4)
-SELECT id, iif(private, conversation, 0), seq FROM hit CROSS JOIN origin USING (id) ORDER BY id DESC`
+SELECT id, conversation, seq FROM hit CROSS JOIN origin USING (id) ORDER BY id DESC`
 )
 
 const dayMs = 24 * 60 * 60 * 1000
@@ -215,14 +215,13 @@ type scope struct {
 	entryRange
 	anyOrigin    bool // the next need not be checked
 	since, until int64
-	hidden       string // the rooms to leave out, as a JSON array. As terms behind a NOT, hundreds of them are slow
+	hidden       []chat.ConversationID // the rooms to leave out. As terms behind a NOT, hundreds of them are slow
 }
 
 func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
 	anyDate := q.Filter.Since == 0 && q.Filter.Until == 0
-	hidden, _ := json.Marshal(append([]chat.ConversationID{}, q.Hidden...)) // plain numbers
 	s := scope{entryRange{before: q.Before}, anyDate && len(q.Hidden) == 0,
-		cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64), string(hidden)}
+		cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64), slices.Clone(q.Hidden)}
 	if anyDate {
 		return s, nil
 	}
@@ -259,10 +258,14 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 		}
 		for _, h := range hits {
 			within.before = h.entry
-			if from, open := first[conversationTerm(h.conversation)]; h.conversation == 0 || open && h.seq >= from {
+			switch term := conversationTerm(h.conversation); {
+			case slices.Contains(within.hidden, h.conversation):
+			case h.seq >= first[term]:
 				entries = append(entries, h.entry)
-			} else { // the rest of this room is from before the account joined, too
-				delete(first, conversationTerm(h.conversation))
+			default:
+				// The rest of this room is from before the account joined, too. If an import has made it private, publicTerm still matches it.
+				delete(first, term)
+				within.hidden, within.anyOrigin = append(within.hidden, h.conversation), false
 			}
 		}
 		if len(hits) < q.Limit {
@@ -272,7 +275,7 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	return entries[:min(len(entries), q.Limit)], nil
 }
 
-// match runs one query in each part, the newest first. Only hits in private rooms have a conversation.
+// match runs one query in each part, the newest first.
 func (f file) match(ctx context.Context, expression string, s scope, limit int) (hits []document, err error) {
 	tx, err := f.BeginTx(ctx, nil) // no part goes meanwhile
 	if err != nil {
@@ -290,7 +293,8 @@ func (f file) match(ctx context.Context, expression string, s scope, limit int) 
 
 // match adds hits, up to limit.
 func (p *part) match(ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int) ([]document, error) {
-	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin, s.since, s.until, s.hidden)
+	hidden, _ := json.Marshal(append([]chat.ConversationID{}, s.hidden...)) // plain numbers
+	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin, s.since, s.until, string(hidden))
 	if err != nil {
 		return nil, err
 	}
