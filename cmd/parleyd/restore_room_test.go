@@ -54,3 +54,30 @@ func TestRestoreOneRoom(t *testing.T) {
 		t.Errorf("the cluster has\n%s", all)
 	}
 }
+
+// A restored room follows the cluster's present retention, unless it had its own. The command says which, before it asks and afterwards.
+func TestRestoredRoomNamesItsRetention(t *testing.T) {
+	t.Parallel()
+	s, file := newExportSite(t, 1), filepath.Join(t.TempDir(), "monday.backup")
+	ada := member{realnettest.NewPerson("ada", "", s.Addresses()), t}
+	t.Cleanup(ada.Close)
+	ada.does(chat.Signup{Name: "ada"})
+	for _, room := range []string{"#plans", "#contracts"} {
+		ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: room}})
+		ada.does(chat.Send{To: room, Body: "a text"})
+	}
+	s.o.sees("retention contracts off --yes", cli.ExitOK, "")
+	s.o.sees("retention 90 --yes", cli.ExitOK, "")
+	s.o.sees("backup create "+file, cli.ExitOK, "")
+	s.o.sees("retention 30 --yes", cli.ExitOK, "")
+	for _, c := range []struct{ room, says, has string }{
+		{"plans", "follows the cluster's present retention (30 days)", "30 days"},
+		{"contracts", "from the backup (off), instead of the cluster's (30 days)", "keeps everything"},
+	} {
+		restore := "room restore " + c.room + " --owner ada --from " + file
+		s.o.sees("room delete "+c.room+" --confirm "+c.room, cli.ExitOK, "")
+		s.o.sees(restore, cli.ExitUsage, c.says)
+		s.o.sees(restore+" --yes", cli.ExitOK, c.says)
+		s.o.sees("retention "+c.room, cli.ExitOK, c.has)
+	}
+}

@@ -150,8 +150,8 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	case !chat.ValidRoomName(begin.Name), slices.ContainsFunc(append(site.RoomNames, chat.General), func(name string) bool { return chat.Key(name) == chat.Key(begin.Name) }):
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken, or not allowed", begin.Name), "choose another with --as NAME")
 	}
-	warning := fmt.Sprintf("%s returns as it was on %s. Texts and files that were taken back, removed or edited since then may return.\n%s will read all of it",
-		r.room.Name, taken, strings.Join(r.owners, " and "))
+	warning := fmt.Sprintf("%s returns as it was on %s. Texts and files that were taken back, removed or edited since then may return.\n%s.\n%s will read all of it",
+		r.room.Name, taken, r.describeRetention(begin.Name), strings.Join(r.owners, " and "))
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
 	}
@@ -161,6 +161,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	}
 	fmt.Fprintf(r.io.Out, "restored %s with %s, as a private room of %s, who can invite the others\n",
 		begin.Name, overview.Count(r.room.Last-c.skipped, "message"), strings.Join(r.owners, " and "))
+	fmt.Fprintln(r.io.Out, r.describeRetention(begin.Name))
 	if n := c.skipped + 1 - r.room.First; n > 0 {
 		fmt.Fprintf(r.io.Out, "left out %s older than the retention\n", overview.Count(n, "message"))
 	}
@@ -169,6 +170,22 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the room is back, but has only the names of %s: %q", cli.CountOfFiles(int64(len(c.missing))), c.missing),
 		"if they are elsewhere, delete the room, and restore it again with --files SOURCE")
+}
+
+// ownRetentionSec is the room's setting in the backup, as in chat.SetRetention. The cluster has forgotten it with the room.
+func (r *roomRestore) ownRetentionSec() int64 {
+	rooms, _ := r.then.state.AllRooms(r.room.ID-1, 1)
+	return rooms[0].RetentionSec
+}
+
+// describeRetention says which retention holds for the restored room.
+func (r *roomRestore) describeRetention(name string) string {
+	own, cluster := r.ownRetentionSec(), overview.Retention(r.now.state.RetentionSec())
+	if own == 0 {
+		return fmt.Sprintf("%s follows the cluster's present retention (%s)", name, cluster)
+	}
+	return fmt.Sprintf("%s has its own retention from the backup (%s), instead of the cluster's (%s). To follow the cluster: parleyd retention '%[1]s' cluster",
+		name, overview.Retention(own), cluster)
 }
 
 // restoreCallTime is how long a call may wait for elections.

@@ -38,11 +38,10 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	}
 	operate(begin)
 	c.to.ID = did.Conversation
-	rooms, _ := c.then.state.AllRooms(c.room.ID-1, 1)
 	operate(chat.AdjustImport{Op: chat.AdjustRecordRestore, Room: c.to.ID, Text: record})
-	operate(chat.SetRetention{Room: c.to.ID, Seconds: rooms[0].RetentionSec})
+	operate(chat.SetRetention{Room: c.to.ID, Seconds: c.ownRetentionSec()})
 	if err == nil {
-		err = c.copyMessages(ctx, cmp.Or(rooms[0].RetentionSec, c.now.state.RetentionSec()))
+		err = c.copyMessages(ctx, cmp.Or(c.ownRetentionSec(), c.now.state.RetentionSec()))
 	}
 	operate(chat.FinishImport{Conversation: c.to.ID, Name: begin.Name, Topic: c.room.Topic, Members: owners, Owners: owners})
 	return err
