@@ -2,6 +2,7 @@ package slackarchive
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -127,6 +128,25 @@ type Message struct {
 		Deleted Flag   `json:"deleted"`
 		Quote   String `json:"quote"`
 	}] `json:"parley"`
+
+	// A record of the subtype message_changed has one of these: see Changed.
+	Nested     jsontext.Value `json:"message"`
+	OriginalTS String         `json:"original_ts"`
+	Original   Object[struct {
+		TS String `json:"ts"`
+	}] `json:"original"`
+}
+
+// Changed returns the message as a record of the subtype message_changed leaves it. Its TS is empty if the record names none.
+// Slack's events nest that message. Its exports have the new text in the record itself, whose ts is the time of the edit.
+func (m *Message) Changed() *Message {
+	if m.Nested.Kind() == '{' {
+		nested, _ := Decode[Message](m.Nested) // it is valid, and other types are skipped
+		return nested
+	}
+	changed := *m
+	changed.Subtype, changed.TS, changed.Edited.Time = "", cmp.Or(m.OriginalTS, m.Original.Is.TS), m.TS.Time()
+	return &changed
 }
 
 // Edit is a Flag that may tell a time.

@@ -300,6 +300,17 @@ func (r *run) joinMain() error {
 	return r.failed
 }
 
+// outdatedAccess returns a warning if an older export would decide who reads a channel, because no newer one has brought it.
+func (p *plan) outdatedAccess(t *target) string {
+	switch {
+	case !p.older || !p.updates() || t.earlier.Done || t.from.kind <= group:
+		return ""
+	case t.kind == public:
+		return fmt.Sprintf("%s comes from this older export as a public room. In Slack it may be private or deleted by now", t.name)
+	}
+	return fmt.Sprintf("%s gets its members from this older export. In Slack some may have been removed by now", t.name)
+}
+
 // newReaders names those who would read a private conversation here, and cannot in Slack.
 func (p *plan) newReaders(t *target) (names []string) {
 	if !t.earlier.Done || t.from.kind == public {

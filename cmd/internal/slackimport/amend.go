@@ -27,6 +27,8 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	e.found(present, head)
 	t.tally.messages += len(have)
 	switch {
+	case e.is(hasEditRecord):
+		return c.applyEdit(e, have, record)
 	case want.isDeleted():
 		return nil
 	case head.Basis.Unsent || head.note.part != 0:
@@ -77,7 +79,7 @@ func (a *amendment) make() error {
 		steps[i] = chat.ImportMessage{Conversation: t.id, Seq: m.Ordinal, OpensThread: a.e.is(opensThread), Body: a.bodyOf(i, files[i], newText),
 			Late: chat.LateImport{Amends: true, Basis: m.Basis}}
 	}
-	if !a.older {
+	if !a.older && !a.e.is(hasEditRecord) {
 		a.mergeAttached(&steps[0])
 	}
 	differs := a.note.parts > len(a.have) || slices.ContainsFunc(steps, func(step chat.ImportMessage) bool { return step.Body != "" || attachedIn(&step) > 0 })
@@ -200,6 +202,9 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 	text := textIn(m.Body)
 	if newText {
 		text = append(slices.Clip(a.want.parts), part{})[min(i, len(a.want.parts))].text
+		if a.e.is(hasEditRecord) && len(a.want.files()) == 0 {
+			text = m.withUnstoredFiles(text)
+		}
 	}
 	unnamed := slices.ContainsFunc(files, func(f *file) bool { return f.isDue() && lineOf(f) < 0 })
 	if m.Basis.Revised || !unnamed && (!newText || m.Edited && textIn(text) == textIn(m.Body)) {

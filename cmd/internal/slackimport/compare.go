@@ -122,7 +122,7 @@ func (c *comparison) begin() (ordinals []uint64) {
 
 // isGone says that an entry which the cluster lacks must not be imported.
 func (c *comparison) isGone(e *entry) bool {
-	return c.t.now.Expired > 0 && e.ts/1e6 <= c.t.compared.expiredMs || c.t.withheld[e.ts]
+	return c.t.now.Expired > 0 && e.ts/1e6 <= c.t.compared.expiredMs || c.t.withheld[e.ts] || e.is(hasEditRecord) && !e.is(opensThread)
 }
 
 func (c *comparison) take(read *chat.ImportedMessage) {
@@ -219,7 +219,7 @@ func (c *comparison) agrees(e *entry, m *stored) bool {
 	case n.parts != 1 || m.Basis.Revised:
 		return false
 	case e.is(isMissing | isTombstone):
-		return true
+		return !c.isNewerEdit(e, m)
 	case e.is(needsRecord), m.Basis.Unsent, c.isNewerEdit(e, m), e.sum != 0 && e.sum != sumOf(m.Body), c.mayBeCut(m):
 		return false
 	case n.flags&noteNoBasis != 0:

@@ -161,6 +161,10 @@ func (r *run) operate(cmd chat.Command) (chat.Result, error) {
 func (r *run) askFirst() error {
 	var lines []string
 	for _, t := range r.targets {
+		if warning := r.outdatedAccess(t); warning != "" {
+			lines = append(lines, warning)
+			r.report.adapt("readers", "%s", warning)
+		}
 		if names := r.newReaders(t); len(names) > 0 && r.updates() {
 			if err := r.checker().compare(t); err != nil {
 				return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/core/chat"
 )
@@ -13,13 +14,22 @@ import (
 // updates says that conversations can be continued.
 func (p *plan) updates() bool { return p.site.Level >= chat.Upkeep }
 
+// unlessFuture returns a time in nanoseconds, or 0 if it is more than a day ahead of this machine's clock. Such a time is wrong,
+// and would make all later exports or edits count as older.
+func unlessFuture(ns int64) int64 {
+	if ns == 0 || ns > time.Now().Add(24*time.Hour).UnixNano() {
+		return 0
+	}
+	return ns
+}
+
 // relate finds out whether the export is older or newer than those before.
 func (p *plan) relate() error {
 	ours, known, lastMark := p.people.source(""), false, int64(0)
 	for _, c := range p.site.Conversations {
 		if strings.HasPrefix(c.Source, ours) {
-			_, last := spanOf(c.Mark)
-			lastMark, known = max(lastMark, last), true
+			first, last := spanOf(c.Mark)
+			lastMark, known = max(lastMark, unlessFuture(first), unlessFuture(last)), true
 		}
 	}
 	if !p.readNote(p.workspaceKey(), &p.workspace) {
@@ -131,6 +141,7 @@ func (p *plan) addContinued(t *target) {
 		if len(t.entries) > 0 {
 			t.first = t.entries[0].ts
 		}
+		t.addEdits()
 		t.entries = linkThreads(t.entries)
 		p.targets = append(p.targets, t)
 	}

@@ -173,6 +173,35 @@ func TestAbsentChannelIsNamed(t *testing.T) {
 	})
 }
 
+// A channel that only an older export has needs a yes, because fewer people may read it in Slack by now.
+func TestChannelOfAnOlderExportNeedsAYes(t *testing.T) {
+	older := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops"}`, `{"id":"C2","name":"pay"}`).with("groups.json", `{"id":"G1","name":"board"}`)
+	refuse := Options{Confirm: func(q Question) error { return errors.New(fmt.Sprint(q)) }}
+	afterTrial(t, team(record(2, "U1", "b")), asAda, func(t *testing.T, c *cluster) {
+		before := c.index
+		_, err := c.try(older, refuse)
+		wantAll(t, fmt.Sprint(err), "#pay comes from this older export as a public room", "#board gets its members", " true}")
+		if wantNone(t, fmt.Sprint(err), "#ops"); c.index != before {
+			t.Error("a refusal has changed something")
+		}
+		wantAll(t, c.imports(older, Options{}).shown(), "#pay comes from")
+		c.imports(older, refuse) // nothing is left to ask
+	})
+}
+
+// A time in the year 2223 does not make later exports or edits count as older.
+func TestFutureTimeDoesNotDateAnExport(t *testing.T) {
+	first := record(1, "U1", "a")
+	profile, later := team(first), team(record(1, "U1", "a2", newEdit)).with("channels.json", `{"id":"C1","name":"ops","is_private":true,"members":["U1"]}`)
+	profile["users.json"] = strings.Replace(profile["users.json"], `"cy"`, `"cy","updated":8000000000`, 1)
+	for _, trial := range []export{profile, team(first, `{"ts":"8000000000.0","user":"U1","text":"b"}`), team(record(1, "U1", "a", `"edited":{"ts":"8000000000.0"}`))} {
+		afterTrial(t, trial, asAda, func(t *testing.T, c *cluster) {
+			wantAll(t, string(c.imports(later, asAda).Changes.Export), "later")
+			wantAll(t, string(c.imports(trial, asAda).Changes.Export)+c.shown(), "older", "#ops [ada], owners [ada], private", `"a2"`)
+		})
+	}
+}
+
 // A match that was forgotten still gives rooms, groups and direct conversations to the right account.
 func TestForgottenMatch(t *testing.T) {
 	x := team(record(1, "U1", "a")).with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", record(2, "U1", "two")).

@@ -203,6 +203,9 @@ func (c *converted) files() (list []*file) {
 }
 
 func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) converted {
+	if e.is(isMissing) {
+		m = &slackarchive.Message{} // a stand-in shows nothing of an edit record
+	}
 	extra := &m.Parley.Is
 	msg := chat.ImportMessage{
 		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: dateOf(e, m), Root: t.seqAt(e.thread), OpensThread: e.is(opensThread),

@@ -56,7 +56,7 @@ func readPeople(list *slackarchive.File) (*people, error) {
 	votes := map[string]int64{}
 	err := decodeAll(list, func(u *slackarchive.User) {
 		id := string(cmp.Or(u.ID, u.Name))
-		p.updated = max(p.updated, u.Updated.Time())
+		p.updated = max(p.updated, unlessFuture(u.Updated.Time()))
 		if _, known := p.byID[id]; known || id == "" {
 			return
 		}

@@ -29,7 +29,7 @@ type Export struct {
 	people        *people
 	conversations []*conversation
 	report        Report
-	horizon       int64    // the latest time that it mentions, in nanoseconds. No export tells when it was made
+	horizon       int64    // the latest time that it mentions, in nanoseconds, apart from future ones. No export tells when it was made
 	samples       []*file  // see tryLinks
 	unread        []string // what it has beside messages, for Report.Lost
 }
@@ -41,6 +41,7 @@ type conversation struct {
 	kind     kind
 	days     []*slackarchive.File
 	entries  []entry                       // by ts, which is unique
+	edits    []entry                       // see indexEdit
 	leftAt   map[string]int64              // when each person has last left it; only if it has no list of members
 	joinedAt map[string]int64              // the same for joins, in any conversation
 	pins     map[int64]slackarchive.String // who pinned which ts, as its list tells
@@ -78,18 +79,27 @@ type entryFlags uint16
 const (
 	isEdited    entryFlags = 1 << iota
 	isTombstone            // Slack has deleted it
-	isMissing              // it has no record, and only replies name it
+	isMissing              // it has no record, and only replies or edits name it
 	isNotice
 	opensThread
 	endsThread
-	needsRecord  // the report counts something of it, such as files
-	sharesDate   // with another one, to the millisecond
-	needsStandIn // it is erased here, and has new replies
-	hasStandIn   // the cluster has it only as a deleted message
-	isNew        // this run has brought it
+	needsRecord   // the report counts something of it, such as files
+	sharesDate    // with another one, to the millisecond
+	needsStandIn  // it is erased here, and has new replies
+	hasStandIn    // the cluster has it only as a deleted message
+	isNew         // this run has brought it
+	hasEditRecord // it is missing, and its place is that of its last edit
 )
 
 func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }
+
+func (e *entry) hasPlace() bool { return !e.is(isMissing) || e.is(hasEditRecord) }
+
+func (e *entry) setEdited(ns int64) {
+	if e.edited = undatedEdit; unlessFuture(ns) != 0 && ns != e.ts {
+		e.edited = max(uint32(ns/1e9), undatedEdit+1)
+	}
+}
 
 func (e *entry) place() slackarchive.Place { return slackarchive.Place{Offset: e.offset, Size: e.size} }
 
@@ -138,6 +148,7 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 			next++
 		}
 		x.sort(c)
+		c.sortEdits()
 		if c.kind <= group && len(c.entries) > 0 { // these need their members, even those whom users.json lacks
 			for _, id := range append(slices.Clip(c.record.Members), c.record.User) {
 				x.people.meet(id, nil)
@@ -234,6 +245,9 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 	for piece := range day.pieces {
 		for _, m := range piece {
 			line.Add(m.at.Offset - shown)
+			if m.Subtype == "message_changed" {
+				c.indexEdit(m, number)
+			}
 			if shown = m.at.Offset; x.skips(c, m.Message) {
 				continue
 			}
@@ -260,7 +274,7 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 // skips counts a record, and says whether it is no message.
 func (x *Export) skips(c *conversation, m *slackarchive.Message) bool {
 	reason, ts, user := skipReason(m), m.TS.Time(), string(m.User)
-	x.report.Read, x.horizon = x.report.Read+1, max(x.horizon, ts, m.Edited.Time)
+	x.report.Read, x.horizon = x.report.Read+1, max(x.horizon, unlessFuture(ts), unlessFuture(m.Edited.Time))
 	switch {
 	case reason == "":
 		return false
@@ -276,9 +290,7 @@ func (x *Export) skips(c *conversation, m *slackarchive.Message) bool {
 // summarize gives an entry what a comparison needs, so that most records are not read again.
 func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 	if e.is(isEdited) {
-		if e.edited = undatedEdit; m.Edited.Time != 0 && m.Edited.Time != e.ts {
-			e.edited = max(uint32(m.Edited.Time/1e9), undatedEdit+1)
-		}
+		e.setEdited(m.Edited.Time)
 	}
 	if _, listed := c.pins[e.ts]; listed || bool(m.PinnedTo) {
 		e.attached = pinSum

@@ -58,7 +58,7 @@ func (p *plan) byDate() []ref {
 	return order
 }
 
-// reread visits the entries with their records, a window of so many bytes at a time. A missing root has an empty one.
+// reread visits the entries with their records, a window of so many bytes at a time. A missing message has an empty one, or its last edit.
 func (p *plan) reread(targets []*target, order []ref, window int, visit func(*target, *entry, *slackarchive.Message) error) error {
 	r := rereader{Export: p.Export, targets: targets, unread: map[int32]int32{}, cursors: map[int32]*slackarchive.Cursor{}}
 	defer func() {
@@ -67,7 +67,7 @@ func (p *plan) reread(targets []*target, order []ref, window int, visit func(*ta
 		}
 	}()
 	for _, at := range order {
-		if e := r.entryAt(at); !e.is(isMissing) {
+		if e := r.entryAt(at); e.hasPlace() {
 			r.unread[e.day]++
 		}
 	}
@@ -78,8 +78,11 @@ func (p *plan) reread(targets []*target, order []ref, window int, visit func(*ta
 		}
 		for i, raw := range records {
 			e, m := r.entryAt(order[i]), &slackarchive.Message{}
-			if !e.is(isMissing) {
-				if m, err = slackarchive.Decode[slackarchive.Message](raw); err != nil || m.TS.Time() != e.ts {
+			if e.hasPlace() {
+				if m, err = slackarchive.Decode[slackarchive.Message](raw); e.is(hasEditRecord) {
+					m = m.Changed()
+				}
+				if err != nil || m.TS.Time() != e.ts {
 					return fmt.Errorf("%q has changed since it was checked", p.days[e.day].Name)
 				}
 			}
@@ -110,7 +113,7 @@ func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
 	free, previous := r.buffer[:size], int32(-1)
 	for _, i := range places {
 		e := r.entryAt(order[i])
-		if e.is(isMissing) {
+		if !e.hasPlace() {
 			continue
 		}
 		if e.day != previous && len(r.cursors) > maxOpenFiles {
