@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/sha256"
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
@@ -47,4 +48,32 @@ func TestOperatorOffboards(t *testing.T) {
 	o.sees("status", cli.ExitNo, "administrators: none can sign in")
 	o.sees("room clean lea --yes", cli.ExitOK, "add --spam")
 	o.sees("room clean lea --yes --spam", cli.ExitOK, "memberships ended: 1")
+}
+
+// Offboarding names a webhook that the leaver has made with her bot's token.
+func TestOffboardingNamesWebhooksOfBots(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
+	o := operator{t: t, dir: c.Dir(0)}
+	o.sees("upgrade", cli.ExitOK, "is in force")
+	const token = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+	lea, bot := realnettest.NewPerson("lea", "password of lea", c.Addresses()), realnettest.NewPerson("digest", token, c.Addresses())
+	defer lea.Close()
+	defer bot.Close()
+	do := func(p *realnettest.Person, cmd chat.Command) {
+		if r, err := p.Command(patient(t), cmd); err != nil || r.Code != "" {
+			t.Fatalf("%+v: %q, %v", cmd, r.Code, err)
+		}
+	}
+	lea.Signup(t)
+	o.sees("user role lea admin", cli.ExitOK, "admin")
+	do(lea, chat.CreateBot{Name: "digest", Hash: sha256.Sum256([]byte(token))})
+	do(bot, chat.Login{Name: "digest"})
+	ops := chat.Where{Name: "#ops"}
+	do(bot, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
+	do(bot, chat.CreateHook{Room: ops, Name: "news", Hash: chat.InviteHash{1}})
+	o.sees("user offboard lea --dry-run --json", cli.ExitOK, `"name":"news","conv":"#ops"}],"unchecked_bots":[]`)
+	for _, flags := range []string{"--dry-run", "--end-hooks --yes"} {
+		o.sees("user offboard lea "+flags, cli.ExitOK, "news in #ops (of digest). To replace one: parley hook take")
+	}
 }

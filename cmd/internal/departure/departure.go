@@ -151,6 +151,9 @@ type Listed struct {
 	ResetLinks int                 `json:"reset_links"`
 	Devices    []overview.Device   `json:"devices"`
 	More       bool                `json:"more"`
+
+	BotHooks      []listedHook `json:"bot_hooks"`
+	UncheckedBots []string     `json:"unchecked_bots"`
 }
 
 type listedHook struct {
@@ -160,16 +163,18 @@ type listedHook struct {
 }
 
 // Describe gives belongings their form for JSON.
-func Describe(b *chat.Belongings) Listed {
+func Describe(b *chat.Belongings, ofBots BotHooks) Listed {
+	describeHook := func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
 	return Listed{
 		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")), Admin: b.Admin, LastAdmin: b.LastAdmin,
 		Rooms: each(b.Rooms, func(r chat.RoomOverview) chat.RoomOverview {
 			r.Owners = append([]string{}, r.Owners...)
 			return r
 		}),
-		Hooks: each(b.Hooks, func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }),
+		Hooks: each(b.Hooks, describeHook),
 		Bots:  append([]string{}, b.Bots...), OtherBots: append([]string{}, b.OtherBots...),
 		Invites: each(b.Invites, invites.Describe), ResetLinks: b.ResetLinks, Devices: overview.Devices(b.Devices), More: b.More,
+		BotHooks: each(ofBots.hooks, describeHook), UncheckedBots: append([]string{}, ofBots.unchecked...),
 	}
 }
 

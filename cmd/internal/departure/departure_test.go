@@ -1,6 +1,7 @@
 package departure
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -25,6 +26,28 @@ func TestToDoAfterOffboarding(t *testing.T) {
 		lines := ToDo(&tt.before, nil, chat.Offboard{Name: "lea"}, func(words string) string { return words })
 		if got := strings.Contains(strings.Join(lines, "\n"), tt.text); got != tt.want {
 			t.Errorf("%+v: %q has %q: %t", tt.before, lines, tt.text, got)
+		}
+	}
+}
+
+// The webhooks of a leaver's bots are named, and so are the bots about which no answer comes.
+func TestWebhooksOfBotsAreNamed(t *testing.T) {
+	ask := func(_ context.Context, name string) *chat.Belongings {
+		return map[string]*chat.Belongings{"idle": {}, "digest": {Hooks: []chat.Hook{{Name: "news", RoomName: "#ops", Maker: "digest"}}}}[name]
+	}
+	for _, tt := range []struct {
+		leaver chat.Belongings
+		want   string
+	}{
+		{chat.Belongings{Bots: []string{"idle", "digest"}}, "news in #ops (of digest). To replace one: parley hook take"},
+		{chat.Belongings{Bots: []string{"idle", "lost", "digest"}}, "URLs: lost, digest. To see them: user offboard BOT"},
+		{chat.Belongings{Admin: true, OtherBots: []string{"digest"}}, "news in #ops"},
+		{chat.Belongings{Bots: []string{"idle"}, OtherBots: []string{"digest"}}, ""},
+		{chat.Belongings{Name: "digest", Bots: []string{"digest"}}, ""},
+	} {
+		got := strings.Join(FindBotHooks(t.Context(), &tt.leaver, ask).Notes("lea", func(words string) string { return words }), "\n")
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%+v: got %q, want %q", tt.leaver, got, tt.want)
 		}
 	}
 }

@@ -64,8 +64,11 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 		cmd := o.Command(b)
 		cmd.To = cmp.Or(cmd.To, s.Profile.Device.Account)
 		warning, err := checkHandover(ctx, s, cmd)
-		return cluster.Plan{Warning: append(safeLines(departure.Plan(b, cmd)), warning...), Object: belongingsJSON{1, "belongings", departure.Describe(b)},
-			Question: "Offboard " + safe.Text(b.Name) + "?", Do: offboard(b, cmd)}, err
+		ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings { return tryBelongings(ctx, s, bot) })
+		notes := ofBots.Notes(b.Name, ownCommand)
+		plan := safeLines(append(departure.Plan(b, cmd), notes...))
+		return cluster.Plan{Warning: append(plan, warning...), Object: belongingsJSON{1, "belongings", departure.Describe(b, ofBots)},
+			Question: "Offboard " + safe.Text(b.Name) + "?", Do: offboard(b, cmd, notes)}, err
 	}
 }
 
@@ -85,14 +88,14 @@ func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (
 	return warningLines(s.Painter().Recreated(cmd.To, lookUpBriefly(ctx, s, cmd.To).Namesake)), nil
 }
 
-func offboard(before *chat.Belongings, cmd chat.Offboard) cluster.Job {
+func offboard(before *chat.Belongings, cmd chat.Offboard, notes []string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: cmd.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
 		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}, safe.Text(cmd.Name)+" is offboarded.")
-		r.Notes = safeLines(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, ownCommand))
+		r.Notes = safeLines(append(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, ownCommand), notes...))
 		return r, nil
 	}
 }

@@ -23,9 +23,11 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err := f.checkHandover(ctx, cmd); err != nil {
 		return err
 	}
-	plan := strings.Join(departure.Plan(before, cmd), "\n")
+	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
+	notes := ofBots.Notes(cmd.Name, f.command)
+	plan := strings.Join(append(departure.Plan(before, cmd), notes...), "\n")
 	if f.leaving.DryRun {
-		return f.printDeparture(before, plan)
+		return f.printDeparture(before, ofBots, plan)
 	}
 	fmt.Fprintln(f.io.Err, plan)
 	if len(before.Hooks) > 0 && cmd.To == "" && !cmd.EndHooks {
@@ -43,14 +45,14 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return err
 	}
 	after, _ := f.belongings(ctx, cmd.Name) // it is done all the same
-	err = f.printDeparture(before, cmd.Name+" is offboarded")
-	f.tell(departure.ToDo(before, after, cmd, f.command))
+	err = f.printDeparture(before, ofBots, cmd.Name+" is offboarded")
+	f.tell(append(departure.ToDo(before, after, cmd, f.command), notes...))
 	return err
 }
 
-func (f *userFlags) printDeparture(b *chat.Belongings, text string) error {
+func (f *userFlags) printDeparture(b *chat.Belongings, ofBots departure.BotHooks, text string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun, "belongings": departure.Describe(b)})
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun, "belongings": departure.Describe(b, ofBots)})
 	}
 	_, err := fmt.Fprintln(f.io.Out, text)
 	return err
@@ -84,10 +86,15 @@ func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongin
 
 // consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must not depend on it.
 func (f *userFlags) consequences(ctx context.Context, name string, change departure.Change) []string {
+	return departure.Consequences(f.tryBelongings(ctx, name), change, f.command)
+}
+
+// tryBelongings gives nil if no answer comes soon.
+func (f *userFlags) tryBelongings(ctx context.Context, name string) *chat.Belongings {
 	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
 	defer stop()
 	b, _ := f.belongings(ctx, name)
-	return departure.Consequences(b, change, f.command)
+	return b
 }
 
 // change gives a command, and says what is now true of the account and of its belongings.

@@ -31,8 +31,25 @@ function handoverField(uid) {
   return [node, el('datalist', { id: 'handover' }, able.map((p) => el('option', { value: p.name }, p.displayName)))];
 }
 
-/** @param {Received.Belongings} b */
-function renderPlan(b) {
+/** renderBotHooks asks for the webhooks of the bots whose tokens somebody got, or may have got. @param {Received.Belongings} b */
+async function renderBotHooks(b) {
+  const { tryBelongings } = await directory();
+  const bots = [...b.bots, ...(b.admin ? b.otherBots : [])].filter((name) => name !== b.name);
+  /** @type {Child[]} */
+  const items = [];
+  for (const [i, name] of bots.entries()) {
+    const bot = await tryBelongings(name);
+    if (!bot) { // the others are not asked, so that timeouts do not add up
+      items.push(`Those of ${bots.slice(i).join(', ')} could not be listed.`);
+      break;
+    }
+    items.push(...bot.hooks.map((hook) => [renderHook(hook), el('small', ` · of ${name}`)]));
+  }
+  return part('Webhooks of bots', items, `The bots keep them, and ${b.name} may know their URLs. Under Webhooks, take each over and replace its URL, or revoke it.`);
+}
+
+/** @param {Received.Belongings} b @param {Child} botHooks */
+function renderPlan(b, botHooks) {
   const links = [...b.invites.map((v) => `An invite with ${count(v.uses, 'use')} left`), b.resetLinks && count(b.resetLinks, 'reset link')].filter(Boolean);
   return [
     el('p', `${b.name} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
@@ -43,6 +60,7 @@ function renderPlan(b) {
     part('Webhooks', b.hooks.map(renderHook), 'They go to that person, and keep their URLs.', checkbox('Revoke them instead', 'endHooks')),
     part('Bots', b.bots, `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.`, checkbox('Keep the tokens instead', 'keepTokens')),
     part('Other bots', b.otherBots, 'It is not known who got their tokens, so these stay.'),
+    botHooks,
     part('Invites', links, 'They end.'),
     part('Devices', b.devices.map((d) => el('bdi', d.label || 'A device without a name')), 'They are signed out.'),
     b.more && el('p.hint', 'There is more than is listed here. It is treated alike.'),
@@ -52,11 +70,13 @@ function renderPlan(b) {
 /** showDone says what is left to do. @param {Received.Belongings} b from before @param {Sent.Offboard} did @param {() => boolean} isShown */
 async function showDone(b, did, isShown) {
   const after = await (await directory()).tryBelongings(b.name);
+  const botHooks = await renderBotHooks(b); // again, as the tokens worked while the question was open
   if (!isShown()) return toast(`${b.name} is offboarded.`);
   dialog(`${b.name} is offboarded`, el('p', 'The account is suspended, and signed out everywhere.'),
     part('Rooms', (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')), 'Under Rooms, you can make a member the owner of a room that has none.'),
     !did.endHooks && part('Webhooks', b.hooks.map(renderHook), `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`),
     part('Bots', b.bots, `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`),
+    botHooks,
     part('Rooms that only these bots own', b.rooms.filter((r) => r.owners.length > 0 && r.owners.every((name) => b.bots.includes(name))).map((r) => renderRoom(r, '')),
       'To hand them to a person, offboard the bots too.'),
     b.suspended && !b.admin && b.hooks.length === 0 // the answer to the first attempt may have been lost
@@ -70,8 +90,9 @@ export async function offboard(name, uid) {
   const reply = await askNow({ listBelongings: { name } });
   const b = reply.belongings;
   if (b.uid !== uid) throw new Refusal('E_RECREATED');
+  const botHooks = await renderBotHooks(b);
   if (!isShown()) return;
-  dialog(`Offboard ${name}?`, form(renderPlan(b), 'Offboard', (values) => {
+  dialog(`Offboard ${name}?`, form(renderPlan(b, botHooks), 'Offboard', (values) => {
     const to = (values.to ?? '').trim().replace(/^@/, '');
     const command = { name, uid, to, endHooks: 'endHooks' in values, keepTokens: 'keepTokens' in values, archiveRooms: 'archiveRooms' in values };
     if (b.hooks.length > 0 && !to && !command.endHooks) throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
