@@ -196,7 +196,20 @@ func TestGroupHeaderAndForcedSignOut(t *testing.T) {
 	ada.sees(".excerpt", "secret news")
 	run(t, program(t, "parleyd"), "user", "suspend", "ada", "--data", c.dir(1))
 	ada.sees(".card", "Sign in")
+	// The card shows its own errors. A toast can only come late from the account, so it stays out.
+	ada.is("await import('/lib/dom.js').then((dom) => { dom.toast('secret late answer'); dom.showError(new Error('No connection')); return true; })")
+	ada.sees("#signin .error", "No connection")
 	ada.is("!/secret|#general/i.test(document.documentElement.outerHTML)")
+}
+
+// A forced sign-out leads to the form for signing in, even if the unsent messages cannot be read.
+func TestForcedSignOutWithoutStorage(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	ada.is("IDBDatabase.prototype.transaction = () => { throw new Error('broken'); }")
+	run(t, program(t, "parleyd"), "user", "suspend", "ada", "--data", c.dir(1))
+	ada.sees(".card", "Sign in")
 }
 
 // timeCounting notes the time from each summary's arrival until the list has its count and is laid out, and how many frames begin meanwhile.

@@ -137,7 +137,7 @@ on('offline', (why) => {
 on('ended', async (code, by) => {
   banner();
   removeAccountFromDocument();
-  await signIn(whyEnded(code, by), await unsentTexts());
+  await signIn(whyEnded(code, by), await unsentTexts().catch(() => []));
   location.reload();
 });
 
