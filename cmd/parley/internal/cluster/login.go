@@ -211,7 +211,7 @@ func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string
 			return reply, false, nil
 		case errors.As(err, &p) && p.Code == "E_NO_SESSION": // the account may well exist
 			p.Text = "nothing was deleted: " + p.Text
-			p.Hint = "parley login " + s.Profile.Device.Account + " first; it says if the account is suspended or gone"
+			p.Hint = "parley login " + s.Profile.Device.Account + " first. If that fails, ask an administrator whether the account is suspended or gone"
 			return reply, false, p
 		case errors.As(err, &p) && p.Code == "E_NO_SUCH_USER":
 			s.ForgetClosed()
