@@ -43,7 +43,9 @@ type Outside struct {
 	BucketInherited, DomainInherited bool
 
 	PushInherited bool // it sends no notifications: its key and its subscriptions may be the ancestor's
-	KeysInherited bool // it revokes nothing: the domain's keys may be the ancestor's, even under another name
+	// KeysInherited says that the restore is not confirmed, with or without a domain. The cluster then revokes no keys, which may be
+	// the ancestor's even under another name, and deletes none of the ancestor's backups. It is false below level Teams.
+	KeysInherited bool
 }
 
 // ReadOutside asks the server that runs in dir.
@@ -59,7 +61,9 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 
 // Outside implements the wire's Admin.
 func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.OutsideReply, error) {
+	canConfirm := false
 	reply, err := readChat(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
+		canConfirm = s.Level() >= chat.Teams
 		b := s.Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
@@ -68,7 +72,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		}
 		return r
 	})
-	if err == nil && reply.Domain != "" {
+	if err == nil && canConfirm {
 		reply.KeysInherited, err = a.server.restoreIsUnconfirmed(ctx)
 	}
 	return reply, err

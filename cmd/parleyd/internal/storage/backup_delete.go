@@ -46,6 +46,11 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if d.yes && !named {
 		return cli.Usage("say which backups to delete, such as --removed-servers. Without --yes, all kinds are listed")
 	}
+	if d.yes && *d.kinds[ofOtherHistory] {
+		if err := d.refuseInDrill(ctx); err != nil {
+			return err
+		}
+	}
 	folders, err := d.find(ctx, io)
 	if err != nil {
 		return err
@@ -77,6 +82,22 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 		}
 	}
 	return err
+}
+
+// refuseInDrill fails if the cluster was made from another one that may still run. Only a running server knows of a confirmation.
+func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
+	if home, _, err := planOf(d.data, "backup delete"); err != nil || len(home.Ancestors) == 0 {
+		return err
+	}
+	_, o, err := readOutside(ctx, d.data)
+	if err != nil {
+		return fmt.Errorf("nothing was deleted: ask whether the restore is confirmed: %w", err)
+	}
+	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a server of 0.3 does not report the first
+		return cli.Fail(cli.ExitNo, errors.New("nothing was deleted: this cluster was made from another one, which may still need its backups"),
+			"never delete them in a drill. If this cluster replaces the other one: parleyd confirm-restore")
+	}
+	return nil
 }
 
 // stays reports whether the command leaves l alone. It says why if the operator may expect l to go. named: the flags name some kinds.

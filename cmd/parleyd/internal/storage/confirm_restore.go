@@ -45,7 +45,8 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 			return nil
 		}
 		if !yes { // the cluster works fully, so a script must not fail here
-			fmt.Fprintln(io.Out, "nothing waits for a confirmation, except parleyd domain off --revoke. If the old cluster has stopped for good and this is no drill, add --yes")
+			fmt.Fprintf(io.Out, "nothing waits for a confirmation, except %sparleyd backup delete --before-restore. If the old cluster has stopped for good and this is no drill, add --yes\n",
+				cli.Either(o.Domain != "", "parleyd domain off --revoke and ", ""))
 			return nil
 		}
 	}
@@ -74,6 +75,9 @@ func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, gi
 		fmt.Fprintf(io.Err, "  - orders and renews the certificates of %s\n", o.Domain)
 	}
 	if o.KeysInherited {
+		fmt.Fprintln(io.Err, "  - lets parleyd backup delete --before-restore delete the old cluster's backups")
+	}
+	if o.KeysInherited && o.Domain != "" {
 		fmt.Fprintln(io.Err, "  - lets parleyd domain off --revoke revoke all certificates that it has, also the old cluster's")
 	}
 	if o.PushInherited {
