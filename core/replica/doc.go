@@ -133,7 +133,7 @@
 //
 // State: relays.
 //
-// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied.
+// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating.
 //
 // Uses: comparing, date, door, raft, resigning, role, room, store.
 package replica

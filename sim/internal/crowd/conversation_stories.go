@@ -231,7 +231,7 @@ func (c *crowd) group() {
 		c.changeRoom(name, v)
 		c.do(name, c.configuration(name, v), c.attachment(name, v, v.Last()))
 	}
-	if c.commit(); c.oneIn(3) {
+	if c.commit(); c.oneIn(3) && v.Creator != nil { // an imported group has none
 		c.do(c.administrator(), chat.CleanRooms{Name: v.Creator.Name})
 	} else {
 		c.do(people[2], chat.DeleteAccount{})
