@@ -47,7 +47,7 @@ func TestMentionsAndFollowedThreads(t *testing.T) {
 	ada.openConversation("#general")
 	ada.until("texts('.mentioned .body').join() === 'quotes me,@here now,@everyone too'")
 	ada.seesNo("#toast p")
-	ada.hasTitle("(2, @1) #general")
+	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, document.title === '(2, @1) #general · Parley'") // the last messages are below the edge
 
 	ada.reloadAnew()
 	ada.sees("#threads .badge", "2")

@@ -37,7 +37,7 @@ func InviteUnreachable(err error, servers []string) error {
 		p.Hint += "Ask whoever runs them to open that port, or use a browser"
 	} else {
 		p.Hint += "A private address works only in its own network or a VPN. From elsewhere use a browser, " +
-			"or have the server started with:  parleyd serve --data DIR --advertise PUBLIC_NAME:PORT --listen :PORT"
+			"or have the server started with:  parleyd serve --data DIR --advertise PUBLIC_NAME:PORT --listen 0.0.0.0:PORT"
 	}
 	return p
 }

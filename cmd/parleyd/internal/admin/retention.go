@@ -98,7 +98,11 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	if f.json {
-		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "retention_sec": seconds, "rooms": rooms, "imported": age})
+		object := map[string]any{"v": 1, "retention_sec": seconds, "rooms": rooms}
+		if age.ByDate || age.Staying > 0 {
+			object["imported"] = age
+		}
+		return json.NewEncoder(io.Out).Encode(object)
 	}
 	defer age.tell(io)
 	_, err = fmt.Fprintln(io.Out, strings.Join(lines, "\n"))
