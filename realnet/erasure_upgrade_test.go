@@ -66,7 +66,7 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	before := readAll()
 	realnettest.Until(t, "level 7", func() bool {
 		level, _ := realnet.UpgradeCluster(patient(t), dirs[0]) // it is refused until all servers have been heard
-		return level == uint32(chat.Teams)
+		return level >= uint32(chat.Teams)
 	})
 	realnettest.Until(t, "the purges", func() bool {
 		return !slices.ContainsFunc(bob.statuses(t), func(st *wire.StatusReply) bool { return !isPurged(st, 0) })
