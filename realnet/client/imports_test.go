@@ -18,7 +18,7 @@ func serverParts(t *testing.T, pkg string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	allowed := strings.Fields(`/client /recording /trust /wire
+	allowed := strings.Fields(`/client /emoji /recording /trust /wire
 		/internal/filelock /internal/fingerprint /internal/hostport /internal/pasted /internal/socket /internal/transport /internal/words`)
 	return slices.DeleteFunc(strings.Fields(string(out)), func(path string) bool {
 		if below, ok := strings.CutPrefix(path, "parley/realnet"); ok {
