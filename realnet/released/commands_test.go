@@ -93,6 +93,7 @@ func (got answer) compare(t *testing.T, want answer, varying []string) {
 type script struct {
 	t             *testing.T
 	commands      binaries
+	server        binaries
 	cluster       *servers
 	dir, password string
 	uids, rooms   map[float64]float64 // by id: the order in which they appeared
@@ -101,7 +102,7 @@ type script struct {
 
 func newScript(t *testing.T, commands, server binaries, settings ...string) *script {
 	s := found(t, server, 1, "init", settings...).serve(server)
-	return &script{t: t, commands: commands, cluster: s, dir: t.TempDir(), password: passwordFile(t),
+	return &script{t: t, commands: commands, server: server, cluster: s, dir: t.TempDir(), password: passwordFile(t),
 		uids: map[float64]float64{}, rooms: map[float64]float64{}}
 }
 
@@ -127,7 +128,11 @@ func (s *script) do(lines ...string) {
 		cmd := s.who(name).command(append(strings.Fields(args), "--json")...)
 		cmd.Env = append(cmd.Env, "PARLEY_PASSWORD_FILE="+s.password)
 		if name == "parleyd" {
-			cmd = s.commands.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
+			version := s.commands
+			if strings.HasPrefix(args, "export ") && s.server == today { // it opens the data, whose level a release does not know
+				version = today
+			}
+			cmd = version.command(s.t, "parleyd", append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
 		}
 		r := proctest.Run(s.t, cmd)
 		if name == "parleyd" && !strings.Contains(args, "--json") {
