@@ -72,6 +72,7 @@ func TestLostDatabaseOffersReload(t *testing.T) {
 	ada.say("two")
 	ada.sees("#toast", "cannot store")
 	ada.look("storage")
+	ada.click("Send") // the toast may have gone meanwhile
 	ada.click("Reload")
 	ada.until(hasReloaded)
 	ada.hasDraft("two")

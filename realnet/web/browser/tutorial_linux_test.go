@@ -192,8 +192,8 @@ func (r *reader) follow(s tutorialStep) error {
 		return nil
 	}
 	line := strings.NewReplacer("--domain ", strings.Join(r.caFlags(), " ")+" --domain ", "-o parley", "-o root").Replace(s.command)
-	if strings.Contains(line, "age1…") {
-		line = strings.Replace(line, "age1…", r.lastPrinted(`age1\w+`), 1)
+	if before, after, found := strings.Cut(line, "age1…"); found {
+		line = before + r.lastPrinted(`age1\w+`) + after
 	}
 	shown := strings.ReplaceAll(s.text, letsEncrypt, acmeDirectory)
 	for begun := time.Now(); ; <-time.After(200 * time.Millisecond) {
