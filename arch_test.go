@@ -42,7 +42,7 @@ const (
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe internal/crosscheck`
 	examples  = `core/chat/texttest`
-	anyTest   = `internal/tier internal/proctest` // what every test may import
+	anyTest   = `internal/tier internal/proctest internal/oidctest` // what every test may import
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -53,6 +53,7 @@ const (
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
 	{name: "internal/refpage"},
+	{name: "internal/oidctest"},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
 	{name: "internal/proctest", ours: "internal/tier"},

@@ -1,0 +1,35 @@
+// Serves oidc-provider on loopback for the tests of company sign-in: serve.mjs CLIENT-ID CLIENT-SECRET REDIRECT-URI.
+// It prints its issuer. Any name and password sign in, and POST /remove?name=NAME removes that person.
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { argv } from 'node:process';
+import Provider from 'oidc-provider';
+
+const [id, secret, redirect] = argv.slice(2);
+const removed = new Set();
+const server = createServer().listen(0, '127.0.0.1');
+await once(server, 'listening');
+const issuer = `http://127.0.0.1:${server.address().port}`;
+
+const answer = new Provider(issuer, {
+  clients: [{ client_id: id, client_secret: secret, redirect_uris: [redirect], grant_types: ['authorization_code', 'refresh_token'] }],
+  claims: { email: ['email', 'email_verified'], profile: ['preferred_username'] },
+  rotateRefreshToken: true,
+  findAccount: (_, sub) => removed.has(sub) ? undefined : {
+    accountId: sub,
+    claims: () => ({ sub, preferred_username: sub, email: `${sub}@example.com`, email_verified: true }),
+  },
+}).callback();
+
+server.on('request', (request, response) => {
+  const url = new URL(request.url, issuer);
+  if (url.pathname === '/remove') {
+    removed.add(url.searchParams.get('name'));
+    response.end();
+    return;
+  }
+  // Its forms import a font from the Internet, which no test may reach.
+  response.setHeader('Content-Security-Policy', "default-src 'self' 'unsafe-inline'");
+  answer(request, response);
+});
+console.log(`issuer ${issuer}`);
