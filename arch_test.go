@@ -244,9 +244,10 @@ var rooms = []room{
 
 	{name: "cmd/parleysim", ours: "internal/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
+	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
+	{name: "cmd/parleybench", ours: "cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
 	{name: "cmd/parleystorm", ours: machines + " internal/crosscheck linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},

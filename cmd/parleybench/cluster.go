@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,27 +40,30 @@ func startCluster(o *options) (_ *cluster, err error) {
 		}
 	}()
 	var addresses []string
-	if addresses, c.release, err = loopback.Reserve(o.start); err != nil {
+	if addresses, c.release, err = loopback.Reserve(2 * o.start); err != nil {
 		return nil, err
 	}
 	var members []realnet.Member
-	for i, address := range addresses {
+	for i, address := range addresses[:o.start] {
 		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
 	}
 	settings := chat.DefaultSettings()
 	settings.OpenAuth, settings.SendPerSec, settings.MaxQueue = true, 0, 1_000_000
-	settings.MultiLogin, settings.MaxDevices = o.busy > 0 || o.push != "" || o.erase != nil, mostDevices
+	settings.MultiLogin, settings.MaxDevices = o.busy > 0 || o.push != "" || o.erase != nil || o.floods != nil, mostDevices
 	settings.MaxFile = int64(o.fileMiB) << 20
 	birth, err := realnet.NewBirth("bench", members, settings)
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range members {
-		p := &process{id: m.ID, address: m.Address, dir: filepath.Join(c.dir, realnet.NodeName(m.ID)), env: o.serverEnv}
-		if err := realnet.CreateHome(p.dir, realnet.Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil); err != nil {
+	for i, m := range members {
+		p := &process{id: m.ID, address: m.Address, listen: m.Address, dir: filepath.Join(c.dir, realnet.NodeName(m.ID)), env: o.serverEnv}
+		if o.distanceMs > 0 {
+			p.listen, p.oneWay = addresses[o.start+i], o.oneWay(i)
+		}
+		if err := realnet.CreateHome(p.dir, realnet.Home{Birth: birth, ID: m.ID, Listen: p.listen}, nil); err != nil {
 			return nil, err
 		}
-		if o.files == "memory" || o.workday {
+		if o.files == "memory" || o.workday || o.distanceMs > 0 {
 			if err := writeCertificate(certificateOf(p.dir)); err != nil {
 				return nil, err
 			}
@@ -90,6 +95,35 @@ func (c *cluster) accounts(ctx context.Context) (n int) {
 		n = max(n, int(status.GetAccounts()))
 	}
 	return n
+}
+
+// set changes settings, which come as pairs of name and value.
+func (c *cluster) set(ctx context.Context, pairs ...string) error {
+	for pair := range slices.Chunk(pairs, 2) {
+		if _, err := realnet.Operate(ctx, c.replicas[0].dir, chat.Set{Name: pair[0], Value: pair[1]}); err != nil {
+			return fmt.Errorf("set %s: %w", pair[0], err)
+		}
+	}
+	return nil
+}
+
+// origins waits until all servers serve the page, and says where.
+func (c *cluster) origins(ctx context.Context) (list []string, err error) {
+	for _, p := range c.replicas {
+		if err := until(ctx, "the page to listen", func() bool { return strings.HasPrefix(p.status(ctx).GetPage(), "https://") }); err != nil {
+			return nil, err
+		}
+		list = append(list, p.status(ctx).GetPage())
+	}
+	return list, nil
+}
+
+// cpu is the processor time of all servers so far, in seconds.
+func (c *cluster) cpu() (sum float64) {
+	for _, p := range c.replicas {
+		sum += p.cpu()
+	}
+	return sum
 }
 
 // close ends all. Data that are kept get a proper end.

@@ -69,6 +69,10 @@ type options struct {
 	messagesOnly bool
 	noKill       bool
 	ramp         bool
+	floods       []floodKind
+
+	// Round trips between servers.
+	distanceMs, farMs int
 
 	// Imports.
 	imports int // messages; 0: none
@@ -195,6 +199,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types, scrolls or marks as read")
 	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
 	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
+	f.Func("flood", "with people, --connections and --rate: one account repeats each of `KINDS` of command, or all, in the largest room", o.setFloods)
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
 
 	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
@@ -207,6 +212,9 @@ func (o *options) define(f *flag.FlagSet) *typed {
 
 	o.list(f, &o.imports, "import", 1, 100_000_000, "with --start and --rate: print a table on importing a Slack export of `LIST` messages")
 	f.StringVar(&o.parleyd, "parleyd", "", "with --import: the `PROGRAM` that imports (default: ./cmd/parleyd is built)")
+
+	o.list(f, &o.distanceMs, "distance", 1, 2000, "with --start and --rate: print a table on servers that are a round trip of `LIST` milliseconds apart")
+	f.IntVar(&o.farMs, "far", 0, "with --distance: the last server is `MS` away from the others instead")
 
 	f.DurationVar(&o.warmup, "warmup", time.Second, "how long to run before measuring")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
@@ -284,6 +292,10 @@ func (o *options) check() error {
 		{o.workday && (o.start != 3 || o.people < 15), "people needs three servers, and 15 people or more"},
 		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
 		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},
+		{o.floods != nil && (!o.workday || o.rate == 0 || o.rate > 4*o.connections), "--flood needs people, and a --rate of at most 4 for each of --connections"},
+		{o.distanceMs > 0 && (o.start < 3 || o.rate == 0 || o.tls), "--distance needs --start 3 or more and --rate, and takes no --tls"},
+		{o.distanceMs > 0 && (erases || o.json || o.imports > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "--distance only prints its table"},
+		{o.farMs != 0 && (o.distanceMs == 0 || o.farMs < o.distanceMs), "--far: at least --distance"},
 		{o.ramp && (!o.messagesOnly || o.rate != 0 || several > 0), "--ramp needs --messages-only, and takes no --rate and no LIST"},
 		{o.retention < 0 || o.retention%time.Second != 0, "--retention: whole seconds"},
 		{o.retention != 0 && (o.keep != "" || o.busy > 0), "--retention starts two clusters, without --keep and --busy"},

@@ -8,7 +8,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,6 +49,7 @@ type team struct {
 // workday is one run.
 type workday struct {
 	o       *options
+	load    *load    // accounts without a page
 	origins []string // of the servers' pages
 	pages   []*page
 	running sync.WaitGroup
@@ -84,8 +84,8 @@ func (d *workday) counts(in *phase, p *page) bool {
 
 // withWorkday calls do when everybody is online.
 func withWorkday(ctx context.Context, o *options, do func(context.Context, *workday, *cluster) error) error {
-	return withCluster(ctx, o, func(own *cluster, _ *load) error {
-		d := &workday{o: o}
+	return withCluster(ctx, o, func(own *cluster, l *load) error {
+		d := &workday{o: o, load: l}
 		d.killed.Store(-1)
 		defer day.CollectSeldom()()
 		ctx, cancel := context.WithCancel(ctx)
@@ -117,12 +117,9 @@ func printRamp(ctx context.Context, o *options, out io.Writer) error {
 }
 
 // gather signs everybody up, makes the rooms, and waits until all pages are online.
-func (d *workday) gather(ctx context.Context, own *cluster) error {
-	for _, p := range own.replicas {
-		if err := until(ctx, "the page to listen", func() bool { return strings.HasPrefix(p.status(ctx).GetPage(), "https://") }); err != nil {
-			return err
-		}
-		d.origins = append(d.origins, p.status(ctx).GetPage())
+func (d *workday) gather(ctx context.Context, own *cluster) (err error) {
+	if d.origins, err = own.origins(ctx); err != nil {
+		return err
 	}
 	for i := range d.o.people {
 		d.pages = append(d.pages, newPage(d, i))

@@ -137,7 +137,7 @@ func (p *page) connect(ctx context.Context, origin string, search bool) (told bo
 		}
 		_ = asked.Close()
 	}
-	ws, err := dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin)) // a cookie begins with the device's id
+	ws, err := p.dial(ctx, origin)
 	if err != nil {
 		return false
 	}
@@ -160,6 +160,10 @@ func (p *page) connect(ctx context.Context, origin string, search bool) (told bo
 	for !told && ws.read(take) == nil {
 	}
 	return told
+}
+
+func (p *page) dial(ctx context.Context, origin string) (*pageSocket, error) {
+	return dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin)) // a cookie begins with the device's id
 }
 
 // repeatCalls sends what a page sends by itself, until ctx ends.

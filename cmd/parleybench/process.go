@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/gauge"
+	"parley/cmd/parleybench/internal/delay"
 	"parley/core/raft"
 	"parley/realnet"
 	"parley/realnet/web"
@@ -31,6 +32,11 @@ type process struct {
 	stdin   io.Closer
 	spent   float64 // processor time of those that ended
 	peakMB  float64 // … and the most memory that one of them held
+
+	// With a delay, a relay stands at its address while it runs.
+	listen string
+	oneWay time.Duration
+	relay  *delay.Relay
 }
 
 // serveReplica is what such a process does.
@@ -110,7 +116,10 @@ func (p *process) start() error {
 		said, _ := os.ReadFile(p.dir + ".log")
 		return fmt.Errorf("start %s: %w\n%s%s", realnet.NodeName(p.id), errors.Join(err, p.cmd.Wait()), line, said)
 	}
-	return nil
+	if p.oneWay > 0 {
+		p.relay, err = delay.Start(p.address, p.listen, p.oneWay)
+	}
+	return err
 }
 
 // kill is kill -9. That it had ended already, by itself, is an error.
@@ -139,6 +148,9 @@ func (p *process) stop() error {
 
 // ended says how a replica failed, if it did.
 func (p *process) ended(err error) error {
+	if p.relay != nil {
+		p.relay.Close()
+	}
 	if err == nil || !p.cmd.ProcessState.Exited() {
 		return nil
 	}

@@ -14,7 +14,6 @@ import (
 	"parley/cmd/parleybench/internal/day"
 	"parley/cmd/parleybench/internal/pushmock"
 	"parley/core/chat"
-	"parley/realnet"
 )
 
 // The benchmarks of Web Push. People subscribe and close their pages. Then one account writes @channel to them.
@@ -41,20 +40,11 @@ type audience struct {
 
 // withAudience starts a cluster in which each person has one device at each of the services. A service may be named twice.
 func withAudience(ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*audience) error) error {
-	roots, err := os.CreateTemp("", "parleybench-roots-")
+	roots, hosts, err := o.trust(services...)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(roots.Name())
-	var hosts []string
-	for _, s := range slices.Compact(slices.Clone(services)) {
-		_, unwritten := roots.Write(s.Root())
-		hosts, err = append(hosts, s.Host()), errors.Join(err, unwritten)
-	}
-	if err := errors.Join(err, roots.Close()); err != nil {
-		return err
-	}
-	o.serverEnv = []string{"SSL_CERT_FILE=" + roots.Name()}
+	defer os.Remove(roots)
 	return withCluster(ctx, o, func(own *cluster, l *load) (err error) {
 		a := &audience{load: l, own: own}
 		if a.author, err = l.newConn(o.prefix + "-author"); err != nil {
@@ -75,18 +65,29 @@ func withAudience(ctx context.Context, o *options, rooms int, services []*pushmo
 	})
 }
 
+// trust has the servers accept the certificates of the services. It gives their file, which the caller removes, and the services' hosts.
+func (o *options) trust(services ...*pushmock.Service) (file string, hosts []string, err error) {
+	roots, err := os.CreateTemp("", "parleybench-roots-")
+	if err != nil {
+		return "", nil, err
+	}
+	for _, s := range slices.Compact(slices.Clone(services)) {
+		_, unwritten := roots.Write(s.Root())
+		hosts, err = append(hosts, s.Host()), errors.Join(err, unwritten)
+	}
+	if err := errors.Join(err, roots.Close()); err != nil {
+		return "", nil, errors.Join(err, os.Remove(roots.Name()))
+	}
+	o.serverEnv = []string{"SSL_CERT_FILE=" + roots.Name()}
+	return roots.Name(), hosts, nil
+}
+
 // prepare gives the cluster its settings, its key and the rooms.
 func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	for _, set := range []chat.Set{
-		{Name: "push-hosts", Value: strings.Join(hosts, ",")},
-		{Name: "push-delay", Value: pushDelay.String()},
-		{Name: "max-members", Value: fmt.Sprint(a.load.o.people + 1)},
-	} {
-		if _, err := realnet.Operate(ctx, a.own.replicas[0].dir, set); err != nil {
-			return fmt.Errorf("set %s: %w", set.Name, err)
-		}
+	if err := a.own.set(ctx, "push-hosts", strings.Join(hosts, ","), "push-delay", pushDelay.String(), "max-members", fmt.Sprint(a.load.o.people+1)); err != nil {
+		return err
 	}
 	if err := a.author.signup(ctx); err != nil {
 		return err

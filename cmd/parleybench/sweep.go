@@ -49,7 +49,7 @@ func (s *sweep) run(ctx context.Context, tell func(*report)) error {
 	return nil
 }
 
-// tableBenchmark is one value of --files or --push, or --erase, --retention, --import or people. Each run gives rows of its table.
+// tableBenchmark is one value of --files or --push, or --erase, --retention, --import, --distance or people. Each run gives rows of its table.
 type tableBenchmark struct {
 	columns string
 	run     func(context.Context, *options) (rows []string, err error)
@@ -58,6 +58,10 @@ type tableBenchmark struct {
 // table is the benchmark that the flags name. Its run is nil if there is none.
 func (o *options) table() tableBenchmark {
 	switch {
+	case o.floods != nil:
+		return floodBenchmark
+	case o.distanceMs > 0:
+		return distanceBenchmark
 	case o.workday:
 		return peopleBenchmark
 	case o.push != "":

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"parley/cmd/parleybench/gauge"
+	"parley/cmd/parleybench/internal/pushmock"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// The benchmark of one account that gives one kind of command as fast as the default limits allow (flood_kinds.go). It owns the largest
+// room of a working day, whose members all have a page open and a subscription to notifications. Other accounts' sends are measured.
+
+var floodBenchmark = tableBenchmark{"one account repeats | applied a second | refused | servers' cores | others' p50 | p99 | slowest | failed | elections", timeFloods}
+
+// flooder is that account.
+type flooder struct {
+	*conn
+	room    chat.Where
+	roomID  chat.ConversationID
+	members []string // the others
+	last    uint64   // the number of its last message before a flood
+}
+
+func timeFloods(ctx context.Context, o *options) (rows []string, err error) {
+	service := pushmock.Start(0)
+	defer service.Close()
+	roots, hosts, err := o.trust(service)
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(roots)
+	err = withWorkday(ctx, o, func(ctx context.Context, d *workday, own *cluster) error {
+		f, err := newFlooder(ctx, d, own)
+		if err != nil {
+			return err
+		}
+		defer f.client.Close()
+		if err := own.set(ctx, "push-hosts", hosts[0]); err != nil {
+			return err
+		}
+		if err := f.subscribe(ctx, d.pages, service); err != nil {
+			return err
+		}
+		d.load.timeline = &timeline{}
+		d.load.window.open()
+		d.load.begin()
+		defer d.load.stop()
+		defer d.load.window.close()
+		for _, kind := range o.floods {
+			row, err := f.measure(ctx, own, kind)
+			if err != nil {
+				return fmt.Errorf("%s: %w", kind.name, err)
+			}
+			rows = append(rows, row)
+		}
+		return nil
+	})
+	return rows, err
+}
+
+// newFlooder signs in as the second person, and makes that an owner of the largest room.
+func newFlooder(ctx context.Context, d *workday, own *cluster) (*flooder, error) {
+	room := d.pages[1].teams[len(roomSizes)-1]
+	c, err := d.load.newConn(d.pages[1].name)
+	if err != nil {
+		return nil, err
+	}
+	f := &flooder{conn: c, room: chat.Where{Name: room.name}, roomID: room.id}
+	for _, p := range room.pages[2:] {
+		f.members = append(f.members, p.name)
+	}
+	if _, err = c.do(ctx, chat.Login{Name: c.name, Label: "bench"}); err == nil {
+		_, err = realnet.Operate(ctx, own.replicas[0].dir, chat.ManageRoom{Room: room.id, Owner: c.name})
+	}
+	return f, err
+}
+
+func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmock.Service) error {
+	key, err := f.do(ctx, chat.AskPushKey{})
+	if err != nil {
+		return err
+	}
+	return each(ctx, pages, func(p *page, ctx context.Context) error {
+		d, text := service.Subscribe(), base64.StdEncoding.EncodeToString
+		p.locked(func() {
+			p.command(`"subscribe":{"endpoint":%q,"publicKey":%q,"auth":%q,"serverKey":%q,"page":"https://chat.example.com"}`,
+				d.Endpoint, text(d.PublicKey), text(d.Auth), key.Label)
+		})
+		return poll(ctx, p.name+" to subscribe", func() (done bool) {
+			p.locked(func() { done = len(p.commands) == 0 })
+			return done
+		})
+	})
+}
+
+// measure begins with a full burst. The daily limit is lifted, because earlier kinds would have used it up.
+func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (row string, err error) {
+	l, limits := f.load, chat.DefaultSettings()
+	if err := own.set(ctx, "daily-bytes", fmt.Sprint(int64(1)<<40), "send-rate", fmt.Sprint(limits.SendPerSec)); err != nil {
+		return "", err
+	}
+	sent, err := f.do(ctx, f.say("first"))
+	if err != nil {
+		return "", err
+	}
+	f.last = sent.Seq
+	wait(ctx, l.o.warmup, nil)
+	term, cpu, failed, begin := own.weigh(ctx).term, own.cpu(), l.tally.failed(), clock()
+	answers := f.flood(ctx, kind)
+	during := span{begin, clock()}
+	seconds := (during.to - during.from).Seconds()
+	cores := (own.cpu() - cpu) / seconds
+	if err := poll(ctx, "the others' sends", func() bool {
+		return !slices.ContainsFunc(l.conns, func(c *conn) bool { return c.waiting.Load() > 0 })
+	}); err != nil {
+		return "", err
+	}
+	applied, sends := answers[""], l.timeline.within([]span{during})
+	delete(answers, "")
+	return fmt.Sprintf("%s | %s | %s | %.2f | %s ms | %s ms | %s ms | %d | %d", kind.name, gauge.Thousands(float64(applied)/seconds),
+		strings.Join(slices.Sorted(maps.Keys(answers)), " "), cores, gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max),
+		l.tally.failed()-failed, own.weigh(ctx).term-term), nil
+}
+
+// flood keeps a burst of requests open for the run's duration, and counts their answers by code.
+func (f *flooder) flood(ctx context.Context, kind floodKind) map[string]int {
+	var all sync.WaitGroup
+	answers, open := map[string]int{}, make(chan struct{}, chat.DefaultSettings().SendBurst)
+	for i, end := 0, clock()+f.load.o.duration; i%2 == 1 || clock() < end && ctx.Err() == nil; i++ {
+		open <- struct{}{}
+		r := kind.request(f, i)
+		r.Timeout, r.Done = contactTimeout, func(out realnet.Outcome) { // one at a time
+			code, _ := failure(&out)
+			answers[code]++
+			<-open
+			all.Done()
+		}
+		all.Add(1)
+		f.client.Start(r)
+	}
+	all.Wait()
+	return answers
+}

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// floodKind gives the i-th request of a flood. A flood has an even number of them, so a pair leaves the room as it has found it.
+type floodKind struct {
+	name    string
+	request func(f *flooder, i int) realnet.Request
+}
+
+// floodKinds has what a member or an owner can do to a room. Mentions come last, because their notifications outlast them.
+var floodKinds = []floodKind{
+	repeating("send", func(f *flooder, _ int) chat.Command { return f.say("hello") }),
+	repeating("longest", func(f *flooder, _ int) chat.Command {
+		return f.say(strings.Repeat("m", chat.DefaultSettings().MaxBody))
+	}),
+	repeating("reply", func(f *flooder, _ int) chat.Command {
+		return chat.Send{To: f.room.Name, Body: "hello", ReplyTo: f.last, Placement: chat.InThread}
+	}),
+	repeating("react", func(f *flooder, i int) chat.Command {
+		return chat.React{In: f.room, Seq: f.last, Emoji: "👍", Remove: i%2 == 1}
+	}),
+	repeating("pin", func(f *flooder, i int) chat.Command { return chat.Pin{In: f.room, Seq: f.last, Remove: i%2 == 1} }),
+	repeating("follow", func(f *flooder, i int) chat.Command { return chat.Follow{In: f.room, Seq: f.last, Stop: i%2 == 1} }),
+	repeating("mark", func(f *flooder, i int) chat.Command {
+		return inTurn(i, chat.MarkRead{In: f.room, Back: true}, chat.MarkRead{In: f.room, Seq: f.last})
+	}),
+	repeating("topic", func(f *flooder, i int) chat.Command {
+		return chat.ChangeRoom{Op: chat.SetTopic, Room: f.room, Topic: fmt.Sprint(i)}
+	}),
+	repeating("rename", func(f *flooder, i int) chat.Command {
+		return chat.ConfigureRoom{Op: chat.RenameRoom, Room: f.room, Name: [...]string{"#renamed", f.room.Name}[i%2]}
+	}),
+	repeating("archive", func(f *flooder, i int) chat.Command {
+		return inTurn(i, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: f.room}, chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: f.roomID}})
+	}),
+	repeating("invite", func(f *flooder, i int) chat.Command {
+		return chat.ChangeRoom{Op: [...]chat.RoomOp{chat.RemoveMember, chat.InviteMember}[i%2], Room: f.room, User: f.members[0]}
+	}),
+	repeating("profile", func(_ *flooder, i int) chat.Command {
+		return chat.SetProfile{Parts: chat.ProfileStatus, Status: fmt.Sprint(i)}
+	}),
+	repeating("block", func(f *flooder, i int) chat.Command {
+		return inTurn(i, chat.Block{Name: f.members[0]}, chat.Unblock{Name: f.members[0]})
+	}),
+	repeating("settings", func(f *flooder, i int) chat.Command {
+		return inTurn(i, chat.SetChoice{Key: "bench", Value: fmt.Sprint(i)}, chat.SetNotifyLevel{In: f.room, Level: chat.NotifyLevel(i / 4 % 2)},
+			chat.SetNotify{Parts: chat.NotifyText}, chat.MarkThread{In: f.room, Root: f.last})
+	}),
+	repeating("no-effect", func(_ *flooder, i int) chat.Command {
+		return inTurn(i, chat.Unsubscribe{}, chat.RevokeHook{ID: 1}, chat.EndDevices{Device: chat.DeviceID{1}}, chat.Suspend{Name: "p0"})
+	}),
+	{"typing", func(f *flooder, _ int) realnet.Request { return realnet.Request{Query: replica.Typing{In: f.room}} }},
+	repeating("edit", func(f *flooder, i int) chat.Command {
+		return chat.Edit{In: f.room, Seq: f.last, Body: [...]string{"@channel hello", "hello"}[i%2]}
+	}),
+	repeating("take-back", func(f *flooder, i int) chat.Command {
+		return inTurn(i, f.say("@channel hello"), chat.Unsend{In: f.room, Seq: f.last + 1 + uint64(i/2)})
+	}),
+	repeating("channel", func(f *flooder, _ int) chat.Command { return f.say("@channel hello") }),
+	repeating("here", func(f *flooder, _ int) chat.Command { return f.say("@here hello") }),
+	repeating("names", func(f *flooder, _ int) chat.Command { return f.say("@" + strings.Join(f.members, " @")) }),
+}
+
+func repeating(name string, command func(f *flooder, i int) chat.Command) floodKind {
+	return floodKind{name, func(f *flooder, i int) realnet.Request { return realnet.Request{Command: command(f, i)} }}
+}
+
+func inTurn(i int, commands ...chat.Command) chat.Command { return commands[i%len(commands)] }
+
+func (f *flooder) say(body string) chat.Command { return chat.Send{To: f.room.Name, Body: body} }
+
+// setFloods reads the value of --flood.
+func (o *options) setFloods(list string) error {
+	if list == "all" {
+		o.floods = floodKinds
+		return nil
+	}
+	var names []string
+	for _, kind := range floodKinds {
+		names = append(names, kind.name)
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.Index(names, name)
+		if i < 0 {
+			return fmt.Errorf("want all, or some of %s", strings.Join(names, ","))
+		}
+		o.floods = append(o.floods, floodKinds[i])
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+// Package delay puts a distance between servers on one machine.
+package delay
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Relay stands in front of a server. It delays connections with TLS, which servers speak among themselves, in both directions.
+// Clients that speak clear text pass at once, as if they stood beside the server. It loses nothing, and limits no bandwidth.
+type Relay struct {
+	listener net.Listener
+	running  sync.WaitGroup
+}
+
+// tlsHandshake is the first byte of a connection with TLS.
+const tlsHandshake = 22
+
+// Start passes the connections that come to one address on to another.
+func Start(address, server string, oneWay time.Duration) (*Relay, error) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	r := &Relay{listener: listener}
+	r.running.Go(func() {
+		for {
+			caller, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			r.running.Go(func() { r.connect(caller, server, oneWay) })
+		}
+	})
+	return r, nil
+}
+
+// Close refuses new connections, as the machine of a dead server does, and waits until the others have ended.
+func (r *Relay) Close() {
+	_ = r.listener.Close()
+	r.running.Wait()
+}
+
+func (r *Relay) connect(caller net.Conn, address string, oneWay time.Duration) {
+	in := bufio.NewReader(caller)
+	if first, err := in.Peek(1); err != nil || first[0] != tlsHandshake {
+		oneWay = 0
+	}
+	server, err := net.Dial("tcp", address)
+	if err != nil {
+		_ = caller.Close()
+		return
+	}
+	r.running.Go(func() { r.pass(server, in, oneWay) })
+	r.pass(caller, server, oneWay)
+}
+
+// pass copies one direction. Its end is delayed too.
+func (r *Relay) pass(to net.Conn, from io.Reader, oneWay time.Duration) {
+	type packet struct {
+		due   time.Time
+		bytes []byte
+	}
+	line := make(chan packet, 4096)
+	r.running.Go(func() {
+		defer to.Close()
+		for p := range line {
+			time.Sleep(time.Until(p.due))
+			_, _ = to.Write(p.bytes) // the other direction notices a failure
+		}
+	})
+	defer close(line)
+	for buffer := make([]byte, 64<<10); ; {
+		n, err := from.Read(buffer)
+		if line <- (packet{time.Now().Add(oneWay), slices.Clone(buffer[:n])}); err != nil {
+			return
+		}
+	}
+}
