@@ -17,7 +17,8 @@ import (
 type gathered struct {
 	queries []replica.Call // go on at the end of the loop's round
 
-	group uint64 // counts those that were taken
+	group uint64        // counts those that were taken
+	taken time.Duration // when the last one was
 	list  []replica.Call
 	since time.Duration // when the first of them came
 	reads bool          // one of them is a query that stands behind a command of its session
@@ -101,7 +102,7 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 	case now < g.next:
 		return g.next - now
 	case g.open > 0:
-		return max(g.latest()-now, 0)
+		return max(g.taken+gatheredAge+linger(g.last)-now, 0) // between distant servers some group is always on its way
 	case len(g.list) < g.expected:
 		return max(min(g.until, g.latest())-now, 0)
 	}
@@ -114,7 +115,7 @@ func (g *gathered) take(now time.Duration, date int64) []replica.Call {
 	if len(list) < g.expected && now >= g.until {
 		g.doubt = doubtFor
 	}
-	g.group, g.reads, g.expected = g.group+1, false, 0
+	g.group, g.taken, g.reads, g.expected = g.group+1, now, false, 0
 	return list
 }
 

@@ -39,7 +39,7 @@ func TestGroupCommit(t *testing.T) {
 			var g gathered
 			for _, n := range c.before {
 				g.add(0, queries(1)...) // it hurries only its own group
-				g.take(0, 0)
+				g.take(came, 0)
 				g.proposed(n)
 			}
 			g.add(came, c.early...)
@@ -55,6 +55,17 @@ func TestGroupCommit(t *testing.T) {
 				t.Errorf("%d were taken, with date %d", len(list), list[0].Date)
 			}
 		})
+	}
+}
+
+// Between distant servers a command does not wait for a group that has left long ago.
+func TestCommandDoesNotWaitForADistantCommit(t *testing.T) {
+	var g gathered
+	g.take(time.Second, 0)
+	g.proposed(1)
+	now := time.Second + gatheredAge
+	if g.add(now, replica.Call{Command: chat.Send{}}); g.wait(now) != 0 {
+		t.Errorf("it waits %v", g.wait(now))
 	}
 }
 

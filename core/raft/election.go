@@ -26,6 +26,7 @@ type election struct {
 	transfer bool   // the campaign is the old leader's wish
 	voteOwed bool   // hard.Vote is to be told to its candidate once saved
 	yielded  bool   // without room or unfit, it has let others stand first
+	gaveWay  bool   // it has ended a pre-vote for another's since it last heard a leader
 }
 
 // firstRound is how long to wait for the leader lost before campaigning.
@@ -68,6 +69,7 @@ func (m *Machine) heed(leader ID, out *Output) bool {
 	m.preference.heard(leader, m.cfg.ID)
 	m.election.contact, m.election.heard, m.election.hinted, m.election.yielded = true, m.now, 0, false
 	m.election.at = m.now + m.firstRound(leader)
+	m.election.gaveWay = false
 	return true
 }
 
@@ -192,7 +194,7 @@ func (m *Machine) upToDate(msg *Message) bool {
 	return msg.Index > last.Index || msg.Index == last.Index && msg.Chain == last.Chain
 }
 
-// preVoteAsked says whether this server would vote for msg.From in msg.Term. It changes nothing.
+// preVoteAsked says whether this server would vote for msg.From in msg.Term. It promises nothing.
 func (m *Machine) preVoteAsked(msg *Message, out *Output) {
 	reply := Message{Kind: PreVoteReply, To: msg.From, Term: msg.Term}
 	if m.sticky() || msg.Term <= m.hard.Term || !m.upToDate(msg) {
@@ -200,6 +202,11 @@ func (m *Machine) preVoteAsked(msg *Message, out *Output) {
 		reply.Term = m.disk.hard.Term // who lags must learn it; a term not saved is not ours to tell
 	}
 	m.send(out, reply)
+	// Only once, because the other may be unable to win.
+	if m.cfg.GiveWay && !reply.Reject && m.role == PreCandidate && msg.From < m.cfg.ID && !m.election.gaveWay {
+		m.role, m.election.gaveWay, m.election.hinted = Follower, true, 0
+		m.election.at = m.now + m.laterRound()
+	}
 }
 
 func (m *Machine) preVoteAnswered(msg *Message, out *Output) {

@@ -69,6 +69,9 @@ func (m *Machine) Hash() uint64 {
 	e, f := &m.election, &m.following
 	h.times(e.at, e.heard, e.hinted, f.toldAt)
 	h.bools(e.contact, e.transfer, e.voteOwed, e.yielded, f.due, f.refused, f.starved)
+	if e.gaveWay {
+		h.bools(true)
+	}
 	h.add(uint64(e.votes), uint64(f.verified), uint64(f.told), f.round)
 	h.mark(f.hint)
 
@@ -97,6 +100,9 @@ func (l *leading) hash(h *hasher) {
 	h.times(l.clockAt, l.transfer.until, l.timing.since)
 	h.add(uint64(l.timing.entry))
 	h.bools(l.transfer.sent, l.gray)
+	if l.roundAt != 0 {
+		h.times(l.roundAt)
+	}
 	for _, r := range l.reads {
 		h.add(r.id, uint64(r.from), uint64(r.index), r.round)
 	}

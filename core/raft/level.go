@@ -65,6 +65,9 @@ func (m *Machine) levelLeading() {
 	}
 	l := &m.leading
 	l.clock, l.clockAt, l.leaveAt = m.log.last.Time, Noon, 0
+	if l.roundAt != 0 {
+		l.roundAt = Noon + m.readGap()
+	}
 	if l.transfer.to != 0 {
 		l.transfer.until = Noon + m.cfg.Base
 	}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -12,6 +13,9 @@ import (
 //
 // A follower asks the leader for such an index. One question is out at a time; reads that come
 // meanwhile share the next.
+//
+// Between distant servers that is up to four round trips. So with Config.EagerReads a round or a question waits only a moment for the one
+// before it, and a follower's question counts as its echo: it was sent in this term, after its reads began.
 
 // read waits at a leader. Reads are in the order of their rounds.
 type read struct {
@@ -43,8 +47,15 @@ func (m *Machine) read(id uint64) {
 		m.joinNext(read{id: id})
 		return
 	}
-	m.asking.reads = append(m.asking.reads, askedRead{id: id, until: m.now + m.cfg.Base})
+	a, wait := &m.asking, m.cfg.Base
+	if m.cfg.EagerReads {
+		a.again, wait = min(a.again, m.now+m.readGap()), mostPatience*m.cfg.Base
+	}
+	a.reads = append(a.reads, askedRead{id: id, until: m.now + wait})
 }
+
+// readGap is how long an eager read waits for the round or the question that is out.
+func (m *Machine) readGap() time.Duration { return m.cfg.Heartbeat / 10 }
 
 // joinNext lets r wait for a round that has not been sent yet.
 func (m *Machine) joinNext(r read) {
@@ -54,7 +65,12 @@ func (m *Machine) joinNext(r read) {
 	r.index = max(m.hard.Commit, l.first)
 	r.round = l.round + 1
 	l.reads = append(l.reads, r)
+	if m.cfg.EagerReads && l.roundAt == 0 {
+		l.roundAt = m.now + m.readGap()
+	}
 }
+
+func (m *Machine) roundDeadline() time.Duration { return cmp.Or(m.leading.roundAt, never) }
 
 // takeOverReads lets reads that waited for a leader wait for this one.
 func (m *Machine) takeOverReads() {
@@ -69,11 +85,12 @@ func (m *Machine) joinRound() {
 	if n := len(m.leading.reads); n > 0 && m.leading.reads[n-1].round > m.leading.round {
 		m.leading.round++
 	}
+	m.leading.roundAt = 0
 }
 
 // startRound opens the next round once the last is over. (A heartbeat does not wait for that.)
 func (m *Machine) startRound() {
-	if m.echoed() >= m.leading.round {
+	if m.echoed() >= m.leading.round || m.now >= m.roundDeadline() {
 		m.joinRound()
 	}
 }
@@ -119,9 +136,19 @@ func (m *Machine) readIndexAsked(msg *Message, out *Output) {
 		m.follow(msg.Term, 0, out)
 		return
 	}
-	if m.role == Leader && len(m.leading.reads) < maxReads {
-		m.joinNext(read{id: msg.ReadID, from: msg.From})
+	switch r := (read{id: msg.ReadID, from: msg.From, index: m.hard.Commit}); {
+	case m.role != Leader:
+	case m.cfg.EagerReads && m.confirmedBy(msg):
+		m.answerRead(&r, true, out)
+	case len(m.leading.reads) < maxReads:
+		m.joinNext(r)
 	}
+}
+
+// confirmedBy says that a follower's question needs no round, because the follower and this leader are a quorum.
+func (m *Machine) confirmedBy(question *Message) bool {
+	both := func(id ID) bool { return id == m.cfg.ID || id == question.From }
+	return question.Term == m.hard.Term && m.hard.Commit >= m.leading.first && m.Members().Quorum(both)
 }
 
 // ask puts a question to the leader, for all reads that no question stands for yet.

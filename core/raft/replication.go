@@ -22,6 +22,7 @@ type leading struct {
 	clockAt  time.Duration // when cluster time was clock
 	round    uint64        // of reads: the last one sent
 	reads    []read        // by round
+	roundAt  time.Duration // the next round begins then at the latest; 0: no read hurries it
 	transfer transfer
 	timing   timing
 	gray     bool          // the disk hangs, and leadership was offered away
@@ -344,7 +345,7 @@ func (m *Machine) leaderDeadline() time.Duration {
 	if len(l.peers) == 0 {
 		return never
 	}
-	at := min(m.quorumHeard()+m.patience(&m.silence), m.transferDeadline())
+	at := min(m.quorumHeard()+m.patience(&m.silence), m.transferDeadline(), m.roundDeadline())
 	for i := range l.peers {
 		p := &l.peers[i]
 		at = min(at, p.sent+m.cfg.Heartbeat)

@@ -36,7 +36,7 @@ const newest format = 6
 var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Save]():              {11, 12},
 	reflect.TypeFor[replica.Chunk]():             {4, 4},
-	reflect.TypeFor[raft.Config]():               {10, 10, 12, 12},
+	reflect.TypeFor[raft.Config]():               {10, 10, 12, 12, 13},
 	reflect.TypeFor[raft.Recovered]():            {5, 5},
 	reflect.TypeFor[replica.Recovered]():         {10},
 	reflect.TypeFor[replica.Presence]():          {1},

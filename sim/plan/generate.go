@@ -32,6 +32,7 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	p.Spares, p.Prefer = drawSpares(d.Roll(planPurpose, HashText("spares"))), true
 	p.Newest = len(p.Older) == 0 && d.Roll(planPurpose, HashText("newest")).Ppm(700_000)
 	p.Knobs.CutWithRows = d.Roll(planPurpose, HashText("cut with rows")).Ppm(500_000)
+	p.Knobs.Distant = d.Roll(planPurpose, HashText("distant")).Ppm(750_000)
 	if d.Roll(planPurpose, HashText("busy")).Ppm(250_000) { // as in production
 		p.Knobs.BusyDelay, p.Knobs.SlowSave = 4*p.Knobs.Effects, Span(time.Second)
 	}

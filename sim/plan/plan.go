@@ -94,6 +94,8 @@ type Knobs struct {
 
 	BusyDelay Span `json:"busy_delay,omitempty"` // row changes wait so much longer after a batch with many hot rows
 	SlowSave  Span `json:"slow_save,omitempty"`  // a leader hands over for its disk after so long at the earliest
+
+	Distant bool `json:"distant,omitempty"` // servers have raft.Config.EagerReads and GiveWay, as in production
 }
 
 // Op is one thing that a client does when it has done the one before.

@@ -45,10 +45,13 @@ type asking struct {
 // proves nothing, and must not replace those that a paused leader will take before it.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	was := &k.facts[s.ID].reads.followed[m.From]
-	if m.Kind == raft.AppendReply && m.Term <= s.Status.Raft.Role.Term && (m.Term > was.term || m.Term == was.term && sent > was.at) {
+	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && (m.Term > was.term || m.Term == was.term && sent > was.at) {
 		*was = inTerm{m.Term, sent}
 	}
 }
+
+// showsTerm says that a message is one of a follower to its leader. Its sender was in its term when it left.
+func showsTerm(m *raft.Message) bool { return m.Kind == raft.AppendReply || m.Kind == raft.ReadIndex }
 
 // followersSince are the server and those that have answered it in its term since a time.
 func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
@@ -84,7 +87,7 @@ func (k *Checks) readsStepped(step view.Step) {
 	}
 	if s.Leads() != 0 {
 		c := s.InForce()
-		if m != nil && m.Kind == raft.AppendReply || c != f.members || len(c.Voters) == 1 {
+		if m != nil && showsTerm(m) || c != f.members || len(c.Voters) == 1 {
 			k.coverReads(s, c)
 		}
 		if c != f.members && f.members != nil { // the step may have granted reads before it appended a configuration
