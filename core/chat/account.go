@@ -51,6 +51,8 @@ type extras struct {
 	profile   *profile        // nil: it is empty
 	notifying *notifying      // nil: it is empty
 	choices   []*storedChoice // by entry
+
+	mentionSources []*mentionSource // by room
 }
 
 // extras gives them to be read.

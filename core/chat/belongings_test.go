@@ -44,6 +44,8 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	if level >= Upkeep {
 		w.must(dev("lea"), SetChoice{"only-unread", "1"})
 		w.must(dev("lea"), SetNotify{Parts: NotifyQuiet, Settings: NotifySettings{QuietDays: 1, Zone: "UTC"}})
+		w.fillGeneral()
+		w.send("bob", General, "@channel")
 	}
 	w.upload("lea", "unsent.png", 1)
 	w.must(dev("bob"), ReportMessage{In: w.board, Seq: hers})
@@ -126,6 +128,7 @@ var fates = []struct {
 	}},
 	{"++++ +++ ++++ ++", "followed", "account", nil},
 	{"++++ +++ ++++ ++", "mention", "account", nil},
+	{"++++ +++ ---- --", "mention_source", "account", nil},
 	{"++++ +++ ++++ --", "file", "owner", nil},
 	{"++++ +++ ---- --", "file", "her upload waits", func(w *leaver) bool { return w.stores(fileTable, "name", row.S("unsent.png")) }},
 	{"++++ +++ ++++ ++", "removal", "account", nil},
@@ -156,7 +159,7 @@ var fates = []struct {
 var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
-	thread unsent edit edit_log edited activity_key reply reply_run shared_file reference imported_thread
+	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention reference imported_thread
 	import_calendar import_continued import_update import_note imported_message`)
 
 func (w *leaver) stores(t *row.Table, column string, v row.Value) bool {

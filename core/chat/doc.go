@@ -44,7 +44,7 @@
 // Messages and feeds: sending, editing, mentions and read marks. They may use accounts and rooms, and keep activities, files,
 // notifications and erasure up to date.
 //
-//	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go
+//	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
 //
 // Rooms: rooms, groups and their members. They may use accounts, messages and feeds, and tell notifications of messages and of
 // members who go.

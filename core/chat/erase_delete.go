@@ -79,7 +79,7 @@ type RowKey struct {
 var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
-	messageNoteTable,
+	messageNoteTable, sharedMentionTable,
 }
 
 // stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages wait meanwhile.
@@ -177,7 +177,11 @@ func (c *DeleteErased) addReferred(r row.Row) error {
 	}
 	accounts := reader{rest: []byte(r.Values[3].Str)}
 	for len(accounts.rest) > 0 {
-		c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{accounts.number(), message}))
+		if uid := accounts.number(); uid != 0 {
+			c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{uid, message}))
+		} else {
+			c.Rows = append(c.Rows, sweptKey(sharedMentionTable, rowKey{keyOf(r)[0], message}))
+		}
 	}
 	if err := accounts.end(); err != nil {
 		return fmt.Errorf("the accounts that entry %d has mentioned: %w", entry, err)
@@ -236,7 +240,7 @@ func (d *doomed) addOthers(r row.Row) error {
 }
 
 // referenceTable lets a sweep find the rows about a message whose keys do not begin with its conversation. It has a row for each entry
-// that has edited a message, which leads to edit_log, or has put it on the lists of some accounts' mentions.
+// that has edited a message, which leads to edit_log, or has put it on the lists of some accounts' mentions. Account 0 stands for the room's list.
 var referenceTable = &row.Table{
 	Name: "reference", Key: 2, Later: true, Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
 }
@@ -256,6 +260,8 @@ func noteReferences(at Stamp, out *Outcome) {
 	for i := range out.Effects {
 		if e := &out.Effects[i]; e.Row.Table == mentionTable && e.Op == row.Put {
 			accounts = appendNumber(accounts, uint64(e.Row.Values[0].Int))
+		} else if e.Row.Table == sharedMentionTable && e.Op == row.Put {
+			accounts = appendNumber(accounts, 0)
 		}
 	}
 	if accounts != nil || out.Edited != nil {

@@ -65,8 +65,8 @@ func (s *State) mentionQuoted(x execution) {
 		return
 	}
 	m := s.membership(rowKey{uint64(msg.Conversation), uint64(quoted.Author)})
-	if m != nil && m.account != x.caller() && !m.account.blocks(x.caller()) {
-		s.listMention(x.at, m, msg, true, x.out)
+	if m != nil && m.account != x.caller() && !m.account.blocks(x.caller()) && s.setMention(x.at, m, msg.Seq, true) {
+		writeMention(x.at, m, msg, true, x.out)
 	}
 }
 
@@ -76,9 +76,9 @@ func keepsMentions(msg *Message, level uint8) bool {
 	return level >= Teams && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ReachesOnline)
 }
 
-// listMention notes whether a message mentions a member, in its count and in its list.
-func (s *State) listMention(at Stamp, m *membership, msg *Message, mentions bool, out *Outcome) {
-	if !s.setMention(at, m, msg.Seq, mentions) || at.Level < Teams {
+// writeMention puts a message on a member's own list, or takes it off.
+func writeMention(at Stamp, m *membership, msg *Message, mentions bool, out *Outcome) {
+	if at.Level < Teams {
 		return
 	}
 	e := row.Effect{Op: row.Delete, Row: numberRow(mentionTable, uint64(m.account.uid), msg.Index)}
@@ -88,12 +88,46 @@ func (s *State) listMention(at Stamp, m *membership, msg *Message, mentions bool
 	out.Effects = append(out.Effects, e)
 }
 
+// mentionChange is what a new text means for one member.
+type mentionChange struct {
+	*membership
+	mentioned, isNews bool
+}
+
+// listMentions writes the rows for a new text. It takes all members whom the message mentions now, or has mentioned until now, by uid.
+// Apply cannot read in which kind of list the message stands. So if anybody loses the mention, it is taken out of both kinds.
+func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, out *Outcome) {
+	if !slices.ContainsFunc(changes, func(c mentionChange) bool { return c.isNews }) {
+		return
+	}
+	var mentioned []*membership
+	for _, c := range changes {
+		if c.mentioned {
+			mentioned = append(mentioned, c.membership)
+		}
+	}
+	shares := at.Level >= Upkeep && len(mentioned) >= manyMentioned
+	unshares := !shares && slices.ContainsFunc(changes, func(c mentionChange) bool {
+		return !c.mentioned && c.account.mentionSource(msg.Conversation) != nil
+	})
+	if shares {
+		s.shareMention(msg, mentioned, out)
+	} else if unshares {
+		s.deleteRow(sharedMentionTable, rowKey{uint64(msg.Conversation), msg.Index}, out)
+	}
+	for _, c := range changes {
+		if !c.mentioned || !shares && (c.isNews || unshares) {
+			writeMention(at, c.membership, msg, c.mentioned, out)
+		}
+	}
+}
+
 var (
 	mentionTable = &row.Table{Name: "mention", Key: 2, Later: true, Columns: numberColumns("account", "message")}
 	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions}
 )
 
-// MentionList asks for the messages that mention an account, the newest first.
+// MentionList asks for the messages on an account's own list of mentions, the newest first. State.MentionLists has all lists.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
 func (m *mender) mentions(rows []row.Row) { m.keepStanding(rows, 1) }

@@ -120,7 +120,7 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 	switch r.Table {
 	case messageTable:
 		index = n(0) >> placeBits
-	case editLogTable, mentionTable:
+	case editLogTable, mentionTable, sharedMentionTable:
 		index = n(1)
 	case referenceTable, followedTable:
 		index = n(2)
@@ -182,6 +182,6 @@ func TestNoRowKeepsWhatIsErased(t *testing.T) {
 		g.sweep(deleted)
 	})
 	for _, table := range append(slices.Clone(sweptTables), threadTable) {
-		equal(t, "a row of "+table.Name+" was swept", deleted[table], true)
+		equal(t, "a row of "+table.Name+" was swept", deleted[table], table != sharedMentionTable) // that needs many people: TestSharedMentionIsSwept
 	}
 }

@@ -396,6 +396,7 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	s.touchMark(a, r.thread.id)
 	s.noteLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
+	s.closeMentionSource(at, a, r.thread.id)
 	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could get in again
 		s.archive(r)
 	}

@@ -29,6 +29,7 @@ var tables = []*table{
 	calendarState,
 	backupRecipientState,
 	continuedState, updateState, importNoteState, messageNoteState,
+	sharedMentionState, mentionSourceState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -28,7 +28,7 @@ type numberSet string
 
 // setOf keeps the last n of a rising list.
 func setOf(list []uint64, n int) numberSet {
-	b, before := make([]byte, 0, 2*KeptNumbers), uint64(0)
+	b, before := make([]byte, 0, 2*keptMentions), uint64(0)
 	for _, seq := range list[max(len(list)-n, 0):] {
 		b, before = appendNumber(b, seq-before), seq
 	}
@@ -173,25 +173,28 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 
 // mention counts the room's last message for the members that it addresses.
 func (s *State) mention(at Stamp, r *room, from *account, out *Outcome) {
+	var changes []mentionChange
 	for _, m := range s.addressed(at, r, from, out.Message.Body) {
 		if !m.account.blocks(from) {
-			s.listMention(at, m, out.Message, true, out)
+			changes = append(changes, mentionChange{m, true, s.setMention(at, m, out.Message.Seq, true)})
 		}
 	}
+	s.listMentions(at, out.Message, changes, out)
 }
 
 // reviseMentions counts a message whose text has changed for the members that it addresses, and for no others.
 func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, out *Outcome) {
 	named, keeps := s.addressed(at, r, from, msg.Body), keepsMentions(msg, at.Level)
+	var changes []mentionChange
 	for _, m := range r.members {
-		if lookup(named, m.account.uid, compareMember) == nil {
-			if !keeps {
-				s.listMention(at, m, msg, false, out)
-			}
-		} else if m.joined < msg.Seq && !m.account.blocks(from) {
-			s.listMention(at, m, msg, true, out)
+		switch isNamed := lookup(named, m.account.uid, compareMember) != nil; {
+		case m.mentions.has(msg.Seq):
+			changes = append(changes, mentionChange{m, isNamed || keeps, s.setMention(at, m, msg.Seq, isNamed || keeps)})
+		case isNamed && m.joined < msg.Seq && !m.account.blocks(from):
+			changes = append(changes, mentionChange{m, true, s.setMention(at, m, msg.Seq, true)})
 		}
 	}
+	s.listMentions(at, msg, changes, out)
 }
 
 // named gives the other members that a body mentions, by uid.
@@ -206,7 +209,7 @@ func (s *State) named(at Stamp, r *room, from *account, body string) (list []*me
 
 // setMention notes whether message seq mentions a member, and says whether that is news.
 func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) bool {
-	list, kept := m.mentions.list(), KeptNumbers
+	list, kept := m.mentions.appendTo(make([]uint64, 0, keptMentions+1)), KeptNumbers
 	if at.Level >= Teams {
 		kept = keptMentions
 	}

@@ -175,7 +175,7 @@ func (f *fetch) take(m *Machine, v view, out *Output) {
 	case f.step == readsAges:
 		previewFetched(m, *f, v, out)
 	case f.step == readsList:
-		m.listFetched(*f, v.stored(0), v.current(), out)
+		m.listFetched(*f, v, out)
 	case f.step == readsActions:
 		m.actionsFetched(*f, v.current(), out)
 	case f.step == readsPlaces:

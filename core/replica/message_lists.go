@@ -40,66 +40,90 @@ func (q ListMessages) price(m *Machine) (messages, bytes int) {
 	return min(q.limit(), loadingEach), q.limit() * m.longestMessage()
 }
 
-// rows is the range of the page, for the account of a device.
-func (q ListMessages) rows(m *Machine, dev session.DeviceID) (list row.Range, code chat.Code) {
+// rows gives the ranges of the page, for the account of a device. Only mentions can have several.
+func (q ListMessages) rows(m *Machine, dev session.DeviceID) (lists []row.Range, code chat.Code) {
 	uid, code := m.chat.Access(chat.DeviceID(dev))
 	switch {
 	case code != chat.OK:
-		return list, code
+		return nil, code
 	case q.Kind == FollowedThreads:
-		list = chat.FollowedList(uid)
+		lists = []row.Range{chat.FollowedList(uid)}
 	case q.Kind == Pins || q.Kind == Files:
 		in, code := m.chat.Find(uid, q.In)
 		if code != chat.OK && code != chat.NoSuchMessage { // else they have said nothing yet
-			return list, code
+			return nil, code
 		}
-		if list = chat.PinList(in); q.Kind == Files {
-			list = chat.FileList(in)
+		if lists = []row.Range{chat.PinList(in)}; q.Kind == Files {
+			lists[0] = chat.FileList(in)
 		}
 	default:
-		list = chat.MentionList(uid)
+		lists = m.chat.MentionLists(uid)
 	}
-	if list.Limit = q.limit() + 1; q.Before != 0 {
-		list.To = int64(min(q.Before-1, uint64(list.To)))
+	for i := range lists {
+		if lists[i].Limit = 1 + min(q.limit(), max(listRows/len(lists), 1)); q.Before != 0 {
+			lists[i].To = int64(min(q.Before-1, uint64(lists[i].To)))
+		}
 	}
-	return list, chat.OK
+	return lists, chat.OK
 }
 
+// listRows is about how many rows one page reads at most, in all of its ranges.
+const listRows = 1000
+
 func (q ListMessages) answer(m *Machine, a asking) {
-	list, code := q.rows(m, a.call.Device)
+	lists, code := q.rows(m, a.call.Device)
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
 	f := a.fetch
 	f.call, f.step = new(*a.call), readsList
-	m.fetch(f, []row.Range{list}, a.out)
+	m.fetch(f, lists, a.out)
 }
 
-// listFetched goes on with a page of a list. stored is what the store gave, rows what the overlay has made of that.
-func (m *Machine) listFetched(f fetch, stored, rows []row.Row, out *Output) {
+// listFetched goes on with a page of a list.
+func (m *Machine) listFetched(f fetch, v view, out *Output) {
 	q := f.call.Query.(ListMessages)
-	if list, _ := q.rows(m, f.call.Device); list != f.ranges[0] { // the rows are as they are now, so the name and the rights must be
+	if lists, _ := q.rows(m, f.call.Device); !slices.Equal(lists, f.ranges) { // the rows are as they are now, so the name and the rights must be
 		f.overtaken(m, 0)
 		return
 	}
-	limit, found := q.limit(), &Found{Indexed: m.applied}
-	if len(stored) > limit { // the store was not read beyond this place, even if the overlay has removed rows
-		found.Next, _ = chat.Listed(stored[limit])
+	uid, _ := m.chat.Access(chat.DeviceID(f.call.Device))
+	found := &Found{Indexed: m.applied}
+	f.places, found.Next = pageOfLists(uid, v, q.limit())
+	f.reply = &Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: found}
+	m.fetchMessages(f, slices.Sorted(slices.Values(f.places)), out)
+}
+
+// pageOfLists merges the ranges of a view. It gives the positions of the first messages, and the place before which the next page begins.
+func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint64) {
+	type item struct{ place, message uint64 }
+	var items []item
+	for i, list := range v.ranges {
+		rows := v.currentOf(i)
+		for _, read := range [][]row.Row{v.stored(i), rows} { // nothing is known beyond the end of either, even if the overlay has removed rows
+			if len(read) == list.Limit {
+				place, _ := chat.ListedFor(uid, read[len(read)-1])
+				next = max(next, place)
+			}
+		}
+		for _, r := range rows {
+			if place, message := chat.ListedFor(uid, r); message != 0 {
+				items = append(items, item{place, message})
+			}
+		}
 	}
-	for i, r := range rows {
-		place, entry := chat.Listed(r)
-		if place < found.Next {
+	slices.SortFunc(items, func(a, b item) int { return cmp.Compare(b.place, a.place) })
+	for i, it := range slices.Compact(items) {
+		if it.place < next {
 			break
 		}
 		if i == limit {
-			found.Next, _ = chat.Listed(rows[i-1])
-			break
+			return messages, items[i-1].place
 		}
-		f.places = append(f.places, entry)
+		messages = append(messages, it.message)
 	}
-	f.reply = &Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: found}
-	m.fetchMessages(f, slices.Sorted(slices.Values(f.places)), out)
+	return messages, next
 }
 
 // listedFetched answers with the messages of a list, in its order.

@@ -180,9 +180,13 @@ func (v view) current() []row.Row { return v.currentFrom(0) }
 // currentFrom leaves out the ranges before the i-th.
 func (v view) currentFrom(i int) (rows []row.Row) {
 	for ; i < len(v.ranges); i++ {
-		rows = append(rows, v.overlay.merge(v.ranges[i], v.rows.Index, v.rows.Sets[i])...)
+		rows = append(rows, v.currentOf(i)...)
 	}
 	return rows
+}
+
+func (v view) currentOf(i int) []row.Row {
+	return v.overlay.merge(v.ranges[i], v.rows.Index, v.rows.Sets[i])
 }
 
 // stored gives the rows of the i-th range as the store had them, and allStored those of all ranges. That saves a search of the

@@ -17,23 +17,25 @@ type Account struct {
 	Devices   []*Device // open ones, by id
 
 	span
-	key       string // the name in lower case
-	admin     past[bool]
-	guest     past[bool]
-	online    past[bool]
-	profile   past[profile]
-	notify    past[chat.NotifySettings]
-	choices   past[*[]chat.Choice]
-	alerts    []*Alert   // ended ones too, the oldest first
-	mentions  []*mention // its list
-	reset     past[resetLink]
-	everOpen  []*Device
-	blocks    []*block
-	password  uint64 // the entry that set it
-	epoch     uint64
-	erased    uint64 // the entry that erased its messages
-	deletedOn int64  // the date of its end
-	recreated int64  // the date on which the last account of this name before it was deleted
+	key      string // the name in lower case
+	admin    past[bool]
+	guest    past[bool]
+	online   past[bool]
+	profile  past[profile]
+	notify   past[chat.NotifySettings]
+	choices  past[*[]chat.Choice]
+	alerts   []*Alert   // ended ones too, the oldest first
+	mentions []*mention // its list
+
+	sharesMentions bool // it is in some room's mentionedWithMany
+	reset          past[resetLink]
+	everOpen       []*Device
+	blocks         []*block
+	password       uint64 // the entry that set it
+	epoch          uint64
+	erased         uint64 // the entry that erased its messages
+	deletedOn      int64  // the date of its end
+	recreated      int64  // the date on which the last account of this name before it was deleted
 
 	feed
 	directs []*Conversation // by id

@@ -40,6 +40,8 @@ type Conversation struct {
 	deleted   uint64       // by this entry
 
 	origin
+
+	mentionedWithMany []*Account // by any of its messages, ever
 }
 
 // Membership is one account's part in a conversation, from a join to its end.

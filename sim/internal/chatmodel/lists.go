@@ -19,24 +19,58 @@ type listed struct {
 	*Message
 }
 
-// listMention puts a message on an account's list of mentions, or takes it off.
-func (m *Model) listMention(a *Account, msg *Message, mentions bool) {
-	switch had := first(a.mentions, func(x *mention) bool { return x.of == msg && x.until == 0 }); {
+// manyMentioned is how many members a message must mention to be listed once for all of them.
+const manyMentioned = 64
+
+// listMention puts a message on an account's list of mentions, or takes it off. shared says that it is listed once for many.
+func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
+	switch had := a.mentionIn(msg); {
 	case m.at.Level < chat.Teams:
 	case mentions && had == nil:
-		a.mentions = append(a.mentions, &mention{span{since: m.at.Index}, msg})
-	case !mentions && had != nil:
+		a.mentions = append(a.mentions, &mention{span{since: m.at.Index}, msg, shared})
+	case mentions:
+		had.onlyShared = had.onlyShared && shared
+	case had != nil:
 		had.until = m.at.Index
+	}
+}
+
+// relist follows a text that changes whom a message mentions. A message that is listed once for many is then listed anew, for those who
+// count it: former members lose it.
+func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Account) {
+	all := slices.Concat(gained, kept)
+	shared := m.at.Level >= chat.Upkeep && len(all) >= manyMentioned
+	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool { return slices.Contains(v.mentionedWithMany, a) })
+	for _, a := range when(anew, v.mentionedWithMany) {
+		if had := a.mentionIn(msg); had != nil && had.onlyShared && !slices.Contains(all, a) {
+			lost = append(lost, a)
+		}
+	}
+	for _, a := range lost {
+		m.listMention(a, msg, false, false)
+	}
+	for _, a := range append(gained, when(anew, kept)...) {
+		if m.listMention(a, msg, true, shared); shared && !slices.Contains(v.mentionedWithMany, a) {
+			a.sharesMentions, v.mentionedWithMany = true, append(v.mentionedWithMany, a)
+		}
 	}
 }
 
 type mention struct {
 	span
-	of *Message
+	of         *Message
+	onlyShared bool
+}
+
+func (a *Account) mentionIn(msg *Message) *mention {
+	return first(a.mentions, func(x *mention) bool { return x.of == msg && x.until == 0 })
 }
 
 // list gives what stands in a list at a position, whether the account may read it or not. shrunk says that something has left its place.
 func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []listed, shrunk bool) {
+	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk { // others' mentions stand between its own
+		m.observer.Met(coverage.ManyMentioned)
+	}
 	for _, x := range when(q.Kind == replica.Mentions, a.mentions) {
 		if shrunk = shrunk || x.until != 0; x.has(pos) {
 			list = append(list, listed{x.of.Index, x.of})
@@ -86,7 +120,11 @@ func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference
 	if v, _ := m.Find(d.Account, q.In, pos); ofConversation(q.Kind) && v != nil {
 		owner = uint64(v.ID)
 	}
-	return despiteLosses(s.lostDuring(c, table, owner), func(lost []uint64) *difference {
+	lost := s.lostDuring(c, table, owner)
+	for _, v := range when(q.Kind == replica.Mentions, m.Conversations()) {
+		lost = append(lost, s.lostDuring(c, "shared_mention", uint64(v.ID))...)
+	}
+	return despiteLosses(lost, func(lost []uint64) *difference {
 		list := slices.DeleteFunc(slices.Clone(all), func(x listed) bool { return slices.Contains(lost, x.Index) })
 		page, more := pageOf(list, q.Limit, 20, 100)
 		next := uint64(0)

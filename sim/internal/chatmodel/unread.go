@@ -138,23 +138,35 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	everybody := says("channel") || says("everyone")
 	here := says("here") && !everybody
 	keeps := body != "" && (here || msg.ReplyTo != 0 && msg.Placement == chat.InConversation)
+	var gained, stayed, lost []*Account
 	for _, member := range v.Members {
 		a := member.Account
-		named := a != by && (a == quoted || everybody || here && a.leaseHolder() != nil || slices.Contains(names, a.key))
+		byText := everybody || here && a.leaseHolder() != nil || slices.Contains(names, a.key)
+		named := a != by && (a == quoted || byText)
 		if here && !named && a != by {
 			m.observer.Met(coverage.AbsentSpared)
 		}
 		switch i, counted := slices.BinarySearch(member.mentions, seq); {
 		case counted && !named && !keeps:
-			member.mentions = slices.Delete(member.mentions, i, i+1)
+			member.mentions, lost = slices.Delete(member.mentions, i, i+1), append(lost, a)
 		case !counted && named && seq > member.Joined && !a.Blocks(by, Now):
 			member.mentions = slices.Insert(member.mentions, i, seq)
 			member.mentions = member.mentions[max(0, len(member.mentions)-kept):]
+			if byText {
+				gained = append(gained, a)
+			} else {
+				m.listMention(a, msg, true, false)
+			}
+		case counted:
+			stayed = append(stayed, a)
+			continue
 		default:
 			continue
 		}
-		m.listMention(a, msg, named)
 		m.recount(member)
+	}
+	if len(gained)+len(lost) > 0 {
+		m.relist(v, msg, gained, stayed, lost)
 	}
 }
 

@@ -41,7 +41,11 @@ func (k *Checks) tellLosses(s *view.Server) {
 	}
 	for _, scar := range s.Disk.Scars {
 		if r := scar.Row; r.Table != nil { // a row that has moved has a higher bit set
-			k.watch(s).Lost(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[len(r.Values)-1].Int)))
+			message := len(r.Values) - 1
+			if r.Table.Name == "shared_mention" {
+				message = 1
+			}
+			k.watch(s).Lost(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
 		}
 	}
 	k.watch(s).Lacks(func(entry uint64) bool {

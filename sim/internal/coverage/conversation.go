@@ -23,6 +23,7 @@ const (
 	QuoteMentioned plan.Mark = "quoted reply mentions whom it answers"
 	AbsentSpared   plan.Mark = "@here spares a member who is not online"
 	MentionListed  plan.Mark = "mention listed"
+	ManyMentioned  plan.Mark = "mentions listed after one of many members"
 	ThreadListed   plan.Mark = "followed thread listed"
 	PinListed      plan.Mark = "pin listed"
 	ListContinues  plan.Mark = "list of messages goes on"
@@ -47,7 +48,7 @@ const (
 var conversationMarks = []plan.Mark{
 	ActivityContended, ActivityAcrossTerms, ActivityOvertook, ReactionLimitReached, ThreadOnReply, StoppedBeforeReply, FollowerTold,
 	RepliesUnread, RepliesLeftOut, ThreadContinues, RootHidden, PinHidden,
-	QuoteMentioned, AbsentSpared, MentionListed, ThreadListed, PinListed, ListContinues,
+	QuoteMentioned, AbsentSpared, MentionListed, ManyMentioned, ThreadListed, PinListed, ListContinues,
 	ProfileShown, TypingRelayed, GuestSignedUp, PersonHidden, RoomHidden, GuestSearched, GroupFoundAgain, GroupArchived, GroupAsText,
 	OldNameUsed, RoomReopened, SharedPastRead,
 }

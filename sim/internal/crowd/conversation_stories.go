@@ -2,6 +2,7 @@ package crowd
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -12,7 +13,7 @@ import (
 // tellConversationStory is tellStory for the rules of core/chat/rules/conversations.md.
 func (c *crowd) tellConversationStory() {
 	if len(c.untoldConversation) == 0 {
-		c.untoldConversation = []func(){c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.guest, c.group, c.renamed}
+		c.untoldConversation = []func(){c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom, c.guest, c.group, c.renamed}
 	}
 	c.tellOneOf(&c.untoldConversation)
 }
@@ -166,6 +167,45 @@ func (c *crowd) mentions() {
 		c.commit()
 	}
 	c.do(reader, chat.Unblock{Name: writer})
+}
+
+// largeRoom has texts mention so many that they are listed once for all. The room is just large enough, and its members come and go.
+func (c *crowd) largeRoom() {
+	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
+		return
+	}
+	writer, reader := c.two()
+	left, members := c.left, slices.Clone(c.names)
+	for i := range 66 - len(members) {
+		members = append(members, fmt.Sprint("m", i))
+		c.order(Order{Query: replica.Operate{Command: chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember}}})
+	}
+	c.commit()
+	c.set("max-members", "1000", "cluster-memberships", "1000000")
+	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
+	c.operate(chat.BeginImport{Source: in.Name, Name: in.Name})
+	v := c.model.Imported(in.Name)
+	if c.left = left; v == nil {
+		return
+	}
+	finish := chat.FinishImport{Conversation: v.ID, Name: in.Name}
+	for _, name := range members {
+		if a := c.account(name); a != nil {
+			finish.Members = append(finish.Members, a.UID)
+		}
+	}
+	c.operate(finish)
+	text := func() string { return c.text() + pick(c, " @channel", " @channel", " @here", " @"+reader, "") }
+	c.do(writer, chat.Send{To: in.Name, Body: text()}, chat.Send{To: in.Name, Body: c.text() + " @channel"})
+	for range 8 {
+		c.commit()
+		seq := v.Last() - min(v.Last(), uint64(c.upTo(3)))
+		c.do(pick(c, writer, writer, reader), pick[chat.Command](c, chat.Send{To: in.Name, Body: text(), ReplyTo: pick(c, 0, seq)}, chat.Edit{In: in, Seq: seq, Body: text()}))
+		if c.oneIn(3) {
+			c.do(pick(c, reader, c.somebody()), chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.JoinRoom), Room: in})
+		}
+		c.ask(pick(c, writer, reader, c.somebody()), c.list(replica.Mentions, in, v))
+	}
 }
 
 // guest has somebody become a guest, by an invite or by a role. The guest asks about all that there is, in and out of a room.

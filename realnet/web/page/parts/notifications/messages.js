@@ -56,16 +56,20 @@ async function worthTelling(c, messages) {
   const fresh = messages.filter((m) => isFirstSight(m) && m.author !== state.me.uid && m.body && !m.notice && !isInSight(m));
   if (!isWanted(c.id)) return [];
   const doubtful = fresh.filter((m) => levelOf(c) === 'mentions' || m.placement === 'PLACEMENT_THREAD');
-  const personal = [...await mentioning(doubtful), ...await followed(doubtful)];
+  const personal = [...await mentioning(c, doubtful), ...await followed(doubtful)];
   const wanted = fresh.filter((m) => !doubtful.includes(m) || personal.includes(m));
   const blocked = wanted.length > 0 && isShared(c) ? (await ask({ listBlocked: {} })).page.names : []; // their direct messages do not arrive
   await awaitEmoji(wanted.at(-1)?.body ?? '');
   return wanted.filter((m) => !blocked.includes(m.name));
 }
 
-/** mentioning asks a server where the text does not tell: only it knows whom @here has reached, and whom a reply quotes. @param {Message[]} messages */
-async function mentioning(messages) {
-  const named = messages.filter((m) => m.author === 0 || mentions(m.body, state.me.name)); // 0: a warning of the servers
+/**
+ * mentioning asks a server where the text does not tell: only it knows whom `@here` has reached, and whom a reply quotes.
+ * @param {{id: number, name: string}} c @param {Message[]} messages
+ */
+async function mentioning(c, messages) {
+  const toAll = (/** @type {Message} */ m) => hasBroadcasts() && (broadcastIn(m.body) ?? 'here') !== 'here' && isShared(c);
+  const named = messages.filter((m) => m.author === 0 || toAll(m) || mentions(m.body, state.me.name)); // 0: a warning of the servers
   const others = messages.filter((m) => !named.includes(m) && hasBroadcasts() && (broadcastIn(m.body) || (m.replyTo && !rootOf(m))));
   const before = (others.at(-1)?.index ?? 0) + 1;
   const reply = others.length > 0 && await ask({ listMessages: { kind: 'LIST_KIND_MENTIONS', before, limit: others.length > 1 ? 100 : 1 } }).catch(() => null);

@@ -1,0 +1,137 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+
+	"parley/core/row"
+)
+
+// A row in each member's list of mentions is a page of the disk for each member. So from level Upkeep on, a message that mentions many
+// has one row, in a list of its room, which names them. An account remembers in which rooms' lists it stands, and reads those with its own.
+
+// manyMentioned is how many members a message must mention for that.
+const manyMentioned = 64
+
+// mentionSource is the part of a room's list in which an account may stand. It outlasts the membership, as the account's own rows do.
+type mentionSource struct {
+	room     ConversationID
+	from, to uint64 // positions of messages. to is maxKey until the account leaves
+}
+
+func compareSource(src *mentionSource, id ConversationID) int { return cmp.Compare(src.room, id) }
+
+func (a *account) mentionSource(id ConversationID) *mentionSource {
+	return lookup(a.extras().mentionSources, id, compareSource)
+}
+
+func (a *account) addMentionSource(src mentionSource) {
+	e := a.editExtras()
+	e.mentionSources = insert(e.mentionSources, &src, src.room, compareSource)
+}
+
+func (s *State) touchMentionSource(a *account, id ConversationID) {
+	s.touchRow(mentionSourceTable, rowKey{uint64(a.uid), uint64(id)})
+}
+
+// shareMention writes the row of a message that mentions these members, who are sorted by uid.
+func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) {
+	uids := make([]uint64, len(members))
+	for i, m := range members {
+		uids[i] = uint64(m.account.uid)
+		switch src := m.account.mentionSource(msg.Conversation); {
+		case src == nil:
+			m.account.addMentionSource(mentionSource{msg.Conversation, msg.Index, maxKey})
+		case msg.Index < src.from || src.to != maxKey:
+			src.from, src.to = min(src.from, msg.Index), maxKey
+		default:
+			continue
+		}
+		s.touchMentionSource(m.account, msg.Conversation)
+	}
+	r := numberRow(sharedMentionTable, uint64(msg.Conversation), msg.Index)
+	r.Values[2].Str = string(setOf(uids, len(uids)))
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
+}
+
+// closeMentionSource is for an account that leaves a room. It need not read what the room's list gains afterwards.
+func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
+	if src := a.mentionSource(id); src != nil && src.to == maxKey {
+		src.to = at.Index
+		s.touchMentionSource(a, id)
+	}
+}
+
+// MentionLists asks for all rows that may tell of an account's mentions: its MentionList, and parts of some rooms' lists. ListedFor reads them.
+func (s *State) MentionLists(uid UID) []row.Range {
+	lists := []row.Range{MentionList(uid)}
+	for _, src := range s.byUID(uid).extras().mentionSources {
+		list := listRange(sharedMentionTable, uint64(src.room), src.from)
+		list.To = int64(src.to)
+		lists = append(lists, list)
+	}
+	return lists
+}
+
+// ListedFor is Listed, and also reads the rows of MentionLists. For a row that mentions only other accounts, message is 0.
+func ListedFor(uid UID, r row.Row) (place, message uint64) {
+	if r.Table != sharedMentionTable {
+		return Listed(r)
+	}
+	if place = uint64(r.Values[1].Int); numberSet(r.Values[2].Str).has(uint64(uid)) {
+		message = place
+	}
+	return place, message
+}
+
+var sharedMentionTable = &row.Table{
+	Name: "shared_mention", Key: 2, Later: true, Columns: append(numberColumns("room", "message"), blobColumns("mentioned")...),
+}
+
+var sharedMentionState = &table{
+	Table: sharedMentionTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) {
+		if m.keepStanding(rows, 1); len(rows) > 0 {
+			m.s.level = max(m.s.level, Upkeep)
+		}
+	},
+}
+
+var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, Later: true, Columns: numberColumns("account", "room", "since", "until")}
+
+var mentionSourceState = &table{
+	Table: mentionSourceTable, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadMentionSource, salvage: salvagedAt(Upkeep, (*State).loadMentionSource),
+	forget: func(s *State, d deletion) {
+		for _, src := range d.account.extras().mentionSources {
+			s.touchMentionSource(d.account, src.room)
+		}
+		d.account.editExtras().mentionSources = nil
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if src := s.byUID(UID(key[0])).mentionSource(ConversationID(key[1])); src != nil {
+			return src.row(UID(key[0])), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.accounts {
+			for _, src := range a.extras().mentionSources {
+				each(src.row(a.uid))
+			}
+		}
+	},
+}
+
+func (src *mentionSource) row(uid UID) row.Row {
+	return numberRow(mentionSourceTable, uint64(uid), uint64(src.room), src.from, src.to)
+}
+
+func (s *State) loadMentionSource(v []row.Value) error {
+	a, src := s.byUID(UID(v[0].Int)), mentionSource{ConversationID(v[1].Int), uint64(v[2].Int), uint64(v[3].Int)}
+	if a == nil || a.ended != 0 || s.roomByID(src.room) == nil || a.mentionSource(src.room) != nil || v[2].Int < 1 || v[3].Int < v[2].Int {
+		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d", v[1].Int, v[0].Int, v[2].Int, v[3].Int)
+	}
+	a.addMentionSource(src)
+	return nil
+}
