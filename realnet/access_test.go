@@ -62,6 +62,13 @@ var everyCall = map[string]struct {
 	"list_all_rooms": {query: replica.ListAllRooms{}, admin: true},
 	"list_settings":  {query: replica.ListSettings{}, admin: true},
 
+	"sign_in":                {command: chat.SignIn{Name: "victim"}},
+	"prove":                  {command: chat.Prove{}},
+	"link_provider":          {command: chat.LinkProvider{}},
+	"unlink":                 {command: chat.Unlink{Name: "victim"}, admin: true},
+	"approve_device":         {command: chat.ApproveDevice{Code: chat.Approval{1}}},
+	"create_single_password": {command: chat.CreateSinglePassword{Hash: chat.InviteHash{6}}},
+
 	"react":          {command: chat.React{In: chat.Where{Name: "victim"}, Seq: 1, Emoji: "👍"}},
 	"pin":            {command: chat.Pin{In: chat.Where{Name: "victim"}, Seq: 1}},
 	"follow":         {command: chat.Follow{In: chat.Where{Name: "victim"}, Seq: 1}},
@@ -235,7 +242,7 @@ func (g *guarded) wantList(p *realnettest.Person, q replica.Query, code string) 
 func TestCallsWithoutASession(t *testing.T) {
 	g := startGuarded(t)
 	p := g.device("stranger")
-	g.refusesAll(p, "E_NO_SESSION", "signup", "login", "use_reset")
+	g.refusesAll(p, "E_NO_SESSION", "signup", "login", "use_reset", "sign_in")
 	p.Secrets.Password = "wrong"
 	g.want(p, everyCall["login"].command, "E_BAD_PASSWORD")
 	g.refusesAll(p, "E_NO_SESSION")
@@ -259,7 +266,7 @@ func TestCallsWithAnothersDevice(t *testing.T) {
 func TestCallsWithAnOldToken(t *testing.T) {
 	g := startGuarded(t)
 	g.want(g.device("root"), chat.Login{Name: "root", Takeover: true}, "")
-	g.refusesAll(g.root, "E_FENCED", "login", "logout", "unsubscribe")
+	g.refusesAll(g.root, "E_FENCED", "login", "sign_in", "logout", "unsubscribe")
 }
 
 // However a device is closed, its feed ends and all its calls are refused, even an administrator's.

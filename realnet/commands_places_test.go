@@ -44,10 +44,11 @@ func wantPlaces(t *testing.T) {
 	}{
 		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
-			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe CreateBot SetBotToken`},
-		{ofClients, "cmd/parley cmd/internal/departure realnet/trust", "chat.%s{", `Void SetChoice AskPushKey Subscribe Unsubscribe`},
+			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe CreateBot SetBotToken
+			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword`},
+		{ofClients, "cmd/parley cmd/internal/departure realnet/trust", "chat.%s{", `Void SetChoice LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", ``},
-		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{", `SetPassword SetDomain BeginOrder UpdateOrder`},
+		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{", `SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},

@@ -148,12 +148,17 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 		out.Result.Code = NameTaken
 		return
 	}
+	x := execution{at: at, id: dev, evidence: ev, out: out}
+	if out.Result.Code = s.refuseNewcomer(x); out.Result.Code != OK {
+		return
+	}
 	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
 	s.open(at, a, dev, c.Label)
 	if invited {
 		s.useInvite(ev.Invite, a)
 	}
 	s.joinAsNewcomer(a)
+	s.entered(x, a)
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
 }
@@ -213,6 +218,7 @@ func (s *State) remove(d *device, out *Outcome) {
 	a := d.owner
 	s.release(d)
 	s.unsubscribe(d, out)
+	s.forgetSignIn(d)
 	delete(s.devices, d.id)
 	i, _ := slices.BinarySearchFunc(a.devices, d.id, compareDevice)
 	a.devices = slices.Delete(a.devices, i, i+1)
@@ -241,7 +247,7 @@ type Passwd struct{ CloseOthers bool }
 func (Passwd) info() Info {
 	return Info{
 		Kind: 4, Name: "passwd", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
-		ChecksPassword: true, SetsPassword: true,
+		ChecksPassword: true, SetsPassword: true, Ways: waysOf(ByFreshProof),
 	}
 }
 
@@ -257,10 +263,14 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 		out.Result.Code = IsBot
 		return
 	}
-	if s.stale(a, ev) {
-		out.Result.Code = Retry
+	if s.isLinked(a) {
+		out.Result.Code = CompanySignIn
 		return
 	}
+	if out.Result.Code = s.refuseHolder(at, d, ev); out.Result.Code != OK {
+		return
+	}
+	s.endOtherProofs(d)
 	s.setPassword(at, a, ev.Hash)
 	if c.CloseOthers {
 		s.closeAll(a, d, DeviceClosed, out)
@@ -269,8 +279,7 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 
 // setPassword also ends what a thief who knew the old password may have made, and the account's own reset link.
 func (s *State) setPassword(at Stamp, a *account, hash string) {
-	a.hash, a.version = hash, at.Index
-	s.touch(a)
+	s.setCredential(at, a, hash)
 	if at.Level >= Teams {
 		s.endInvitesOf(a)
 		s.endResets(a, true)

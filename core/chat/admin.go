@@ -75,6 +75,7 @@ func (c SetRole) apply(s *State, x execution) {
 	if a := s.target(x.by(), c.Name, x.out); a != nil {
 		s.setAdmin(a, c.Admin)
 		s.setGuest(a, c.Guest)
+		s.watchAges(a)
 	}
 }
 
@@ -138,6 +139,8 @@ func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.te
 func (c ResetPassword) apply(s *State, x execution) {
 	if a := s.target(x.by(), c.Name, x.out); a != nil && a.program {
 		x.out.Result = Result{Code: IsBot}
+	} else if a != nil && s.isLinked(a) {
+		x.out.Result = Result{Code: CompanySignIn}
 	} else if a != nil {
 		s.setPassword(x.at, a, x.evidence.Hash)
 		s.closeAll(a, nil, DeviceClosed, x.out)
@@ -241,6 +244,8 @@ func (s *State) setSuspended(a *account, suspended bool) {
 	if a.suspended == suspended {
 		return
 	}
+	s.grants.removeAll(s, a)
+	s.dropToken(a.uid)
 	a.suspended = suspended
 	s.change(flagRow(suspendedPrefix, a.uid, suspended))
 	s.endInvitesOf(a)
@@ -265,6 +270,9 @@ type Account struct {
 	// TokenHolder is who got a bot's token: a name as it is shown, or "an operator". It is not known of a token from below level Upkeep.
 	TokenHolder string `json:"token_holder,omitempty"`
 	FileBytes   int64  `json:"file_bytes,omitempty"` // what counts against file-quota
+
+	Linked  bool `json:"linked,omitempty"`  // it signs in through the provider
+	Removed bool `json:"removed,omitempty"` // the provider has ended its sign-in, and there was none since
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -279,6 +287,8 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
 		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
 		shown.TokenHolder = s.tokenHolder(a)
+		link, linked := s.linkOf(a)
+		shown.Linked, shown.Removed = linked, link.removed
 		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {
 			if !s.fenced(d) {

@@ -42,6 +42,8 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 		w.must(dev("lea"), cmd)
 	}
 	if level >= Upkeep {
+		w.provePassword("lea")
+		w.must(dev("lea"), ApproveDevice{Approval{1}})
 		w.must(dev("lea"), SetChoice{"only-unread", "1"})
 		w.must(dev("lea"), SetNotify{Parts: NotifyQuiet, Settings: NotifySettings{QuietDays: 1, Zone: "UTC"}})
 		w.fillGeneral()
@@ -88,6 +90,8 @@ var fates = []struct {
 	{"++++ +++ ---- --", "mailbox", "account", nil},
 	{"+++- --- ---- --", "device", "account", nil},
 	{"++++ +++ ---- --", "ended_device", "account", nil},
+	{"+++- --- ---- --", "device_sign_in", "account", nil},
+	{"+++- --- ---- --", "sign_in_grant", "account", nil},
 	{"+++- --- ---- --", "reset_link", "account", nil},
 	{"---- --- ---- --", "reset_link", "maker", nil},
 	{"++++ +++ ---- --", "profile", "account", nil},
@@ -157,7 +161,7 @@ var fates = []struct {
 
 // impersonalTables have rows that belong to the cluster, to a room or to a message, and share its fate.
 var impersonalTables = strings.Fields(`
-	stretch limit_value team_setting contact team_name domain certificate bucket backup_recipient web_push erasure
+	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention reference imported_thread
 	import_calendar import_continued import_update import_note imported_message`)
@@ -209,6 +213,8 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	for _, f := range fates {
 		delete(byName, f.table)
 	}
+	delete(byName, "provider_link") // an account with a password has neither: see TestDeletionForgetsTheIdentity
+	delete(byName, "claim_address")
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool { return c.Name == "account" || c.Name == "maker" || c.Name == "owner" })
 		if namesAccount || !slices.Contains(impersonalTables, name) {

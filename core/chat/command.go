@@ -28,6 +28,8 @@ var commands = []Command{
 	Warn{},
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
+	SignIn{}, Prove{}, LinkProvider{}, Unlink{}, ApproveDevice{}, CreateSinglePassword{},
+	SetProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
@@ -86,6 +88,8 @@ type Info struct {
 
 	// With NeedsActivity the leader also reads the activity of message Seq, which the command may change: see activity.go.
 	NeedsActivity bool
+
+	Ways Ways // the proofs that it takes beside a password, or in its place
 }
 
 // InfoOf describes a command. The Info of nil is zero.

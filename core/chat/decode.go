@@ -62,6 +62,19 @@ func readList[T any](r *reader, size int, item func() T) []T {
 
 // DecodeEvidence reads evidence.
 func DecodeEvidence(b []byte) (Evidence, error) {
+	r := reader{rest: b}
+	proof := r.proof()
+	if r.err != nil {
+		return Evidence{}, fmt.Errorf("evidence: %w", r.err)
+	}
+	ev, err := decodeAfterProof(r.rest)
+	if err == nil {
+		ev.Proof = proof
+	}
+	return ev, err
+}
+
+func decodeAfterProof(b []byte) (Evidence, error) {
 	if len(b) == 0 {
 		return Evidence{}, nil
 	}

@@ -8,7 +8,7 @@ type DeleteAccount struct {
 func (c DeleteAccount) info() Info {
 	info := Info{
 		Kind: 5, Name: "deleteaccount", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
-		ChecksPassword: true, WhenDiskIsShort: true,
+		ChecksPassword: true, WhenDiskIsShort: true, Ways: waysOf(ByFreshProof),
 	}
 	if c.Erase {
 		info.Level = Teams
@@ -31,8 +31,7 @@ func (c DeleteAccount) apply(s *State, x execution) {
 // and whoever wrote that is told.
 func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {
 	a := d.owner
-	if s.stale(a, ev) {
-		out.Result.Code = Retry
+	if out.Result.Code = s.refuseHolder(at, d, ev); out.Result.Code != OK {
 		return
 	}
 	s.endAccount(at, a, out)

@@ -90,6 +90,9 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.ender(a), x.out)
 		}
 	}
+	if c.All || len(x.out.Closed) > 0 { // or a thief comes back with what the device has made
+		s.endGrants(a)
+	}
 	if a.uid != x.by() && len(x.out.Closed) > 0 {
 		x.out.Name = a.name
 	}
@@ -131,6 +134,12 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	s.ended = append(s.ended, note)
 	s.touchRow(endedDeviceTable, note.key)
 	s.remove(d, out)
+}
+
+func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
+	for _, d := range slices.Clone(a.devices) {
+		s.endDevice(at, d, by, out)
+	}
 }
 
 // endedDevice says who ended a device. Its key is the entry, and the device's place among those that the entry closed.

@@ -20,7 +20,7 @@
 //
 // Storage: turns the state into rows and back. It reaches the tables of later features through the list in tables.go.
 //
-//	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go stretch.go
+//	tables.go schema.go rows.go state_rows.go flush.go load.go clone.go check.go stretch.go row_set.go
 //
 // Salvage: makes a state of what a damaged store has left. It may use the rows of every part. No command uses it.
 //
@@ -36,6 +36,11 @@
 // A deletion reaches all other parts through the tables.
 //
 //	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go people.go guest.go blocking.go choice.go delete.go
+//
+// Ways in: proofs beside passwords, company sign-in, and the ages of sessions. They may use accounts, invites and warnings. Every command
+// that opens a device asks way.go.
+//
+//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go provider.go provider_link.go provider_removal.go import_address.go
 //
 // Administration: roles, invites, departures, the record of actions, and warnings. It may use accounts, rooms, programs and reports.
 //
@@ -85,8 +90,8 @@
 //	import.go import_account.go import_message.go import_finish.go import_site.go
 //	import_update.go import_read.go import_note.go import_adjust.go
 //
-// Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets and
-// notifications.
+// Domain and restore: the cluster's name and certificates. Only the confirmation of a restore may use other parts: buckets,
+// notifications and the provider.
 //
 //	domain.go certificate.go restore.go
 package chat

@@ -140,7 +140,13 @@ func (s *State) useInvite(hash InviteHash, a *account) {
 		s.setAdmin(a, true)
 	}
 	s.setGuest(a, v.guests)
+	s.countInvite(i)
+}
+
+func (s *State) countInvite(i int) {
+	v := &s.invites[i]
 	v.uses--
+	v.admins = min(v.admins, v.uses)
 	s.change(v.row())
 	if v.uses == 0 {
 		s.endInvite(i)

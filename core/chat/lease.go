@@ -41,7 +41,7 @@ func (s *State) use(at Stamp, d *device) {
 }
 
 func (s *State) see(at Stamp, d *device) {
-	if at.Time-d.seen >= seenNs {
+	if at.Time-d.seen >= s.settings.seenEveryNs() {
 		d.seen = at.Time
 		s.touchDevice(d)
 	}
@@ -144,7 +144,7 @@ func (s *State) expire(at Stamp, l Lapse, out *Outcome) {
 	}
 }
 
-// CloseIdle is the leader's: these devices were idle for 90 days. Re-checked when applied.
+// CloseIdle is the leader's: these devices were idle for 90 days, or have reached a time limit for sessions. Re-checked when applied.
 type CloseIdle struct{ Devices []DeviceID }
 
 func (CloseIdle) info() Info {
@@ -167,10 +167,12 @@ func (c CloseIdle) apply(s *State, x execution) {
 	}
 }
 
-// closeIdle closes a device that nobody used for 90 days.
+// closeIdle closes a device that nobody used for 90 days, or whose session has ended.
 func (s *State) closeIdle(at Stamp, dev DeviceID, out *Outcome) {
 	if d := s.devices[dev]; d != nil && at.Time-d.seen >= IdleNs {
 		s.close(d, DeviceClosed, out)
+	} else if d != nil && at.Time >= s.sessionEnd(d) {
+		s.endDevice(at, d, byTimeLimit, out)
 	}
 }
 
@@ -202,7 +204,7 @@ func (s *State) NeedsHeard(item HeardItem, now int64) bool {
 	if d.lease.held && d.lease.until-now <= s.settings.LeaseNs-RenewNs {
 		return true
 	}
-	if now-d.seen >= 24*seenNs || s.level >= Teams && now-d.seen >= seenNs {
+	if now-d.seen >= 24*seenNs || s.level >= Teams && now-d.seen >= s.settings.seenEveryNs() {
 		return true
 	}
 	a := d.owner
@@ -210,23 +212,22 @@ func (s *State) NeedsHeard(item HeardItem, now int64) bool {
 		slices.ContainsFunc(item.Marks, func(m Mark) bool { return s.rising(a, m) != nil })
 }
 
-// Idle lists devices that nobody used for 90 days at now, for the leader's CloseIdle: MaxItems at
+// Idle lists devices that closeIdle would close at now, for the leader's CloseIdle: MaxItems at
 // most. It looks at every device, but not again before one can be idle.
 func (s *State) Idle(now int64) []DeviceID {
 	if now < s.idleFrom {
 		return nil
 	}
 	var list []DeviceID
-	oldest := now
+	s.idleFrom = now + IdleNs
 	for _, a := range s.accounts {
 		for _, d := range a.devices {
-			oldest = min(oldest, d.seen)
-			if now-d.seen >= IdleNs {
+			end := min(d.seen+IdleNs, s.sessionEnd(d))
+			if s.idleFrom = min(s.idleFrom, end); now >= end {
 				list = append(list, d.id)
 			}
 		}
 	}
-	s.idleFrom = oldest + IdleNs
 	slices.SortFunc(list, func(a, b DeviceID) int { return bytes.Compare(a[:], b[:]) })
 	return list[:min(len(list), MaxItems)]
 }

@@ -18,6 +18,7 @@ func (c Login) info() Info {
 	return Info{
 		Kind: 2, Name: "login", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
 		Account: c.Name, FirstContact: true, Token: c.Token, ChecksPassword: true, WhenFenced: true,
+		Ways: waysOf(ByCode, ByRecoveryCode, BySinglePassword),
 	}
 }
 
@@ -30,16 +31,18 @@ func (Login) decode(r *reader) Command {
 	return Login{Name: r.text(), Label: r.text(), Takeover: r.flag(), Token: r.token()}
 }
 
-func (c Login) apply(s *State, x execution) { s.login(x.at, x.id, c, x.evidence, x.out) }
-
-// login opens the calling device for an account, or renews it, and under exclusive fences all
-// others.
-func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome) {
-	a, d := s.names[fold(c.Name)], s.devices[dev]
-	if out.Result = s.refuseLogin(at, a, d, c, ev); out.Result.Code != OK {
-		return
+func (c Login) apply(s *State, x execution) {
+	a := s.names[fold(c.Name)]
+	if x.out.Result = s.refuseLogin(x, a, c); x.out.Result.Code == OK {
+		s.enter(x, a, c.Label)
 	}
-	label := cleanLabel(c.Label)
+}
+
+// enter opens the calling device for an account, or renews it, and under exclusive fences all
+// others.
+func (s *State) enter(x execution, a *account, label string) {
+	at, dev, d, out := x.at, x.id, x.device, x.out
+	label = cleanLabel(label)
 	if !s.settings.MultiLogin {
 		s.fence(a, dev, label, out)
 	}
@@ -57,10 +60,12 @@ func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome
 	} else {
 		s.renew(at, d, label)
 	}
+	s.entered(x, a)
 	out.Result = Result{UID: a.uid, Epoch: a.epoch, Cursor: a.cursor, Queued: a.queued()}
 }
 
-func (s *State) refuseLogin(at Stamp, a *account, d *device, c Login, ev Evidence) Result {
+func (s *State) refuseLogin(x execution, a *account, c Login) Result {
+	d, ev := x.device, x.evidence
 	switch {
 	case a == nil:
 		return Result{Code: NoSuchUser}
@@ -71,13 +76,22 @@ func (s *State) refuseLogin(at Stamp, a *account, d *device, c Login, ev Evidenc
 	case a.suspended:
 		return Result{Code: Suspended}
 	}
+	return s.refuseDevice(x, a, c.Takeover)
+}
+
+// refuseDevice judges the caller's proof, and only then tells of the account's other devices.
+func (s *State) refuseDevice(x execution, a *account, takeover bool) Result {
+	if code := s.refuseEntry(x, a); code != OK {
+		return Result{Code: code}
+	}
+	at, d := x.at, x.device
 	if s.settings.MultiLogin {
-		if d == nil && len(a.devices) >= s.settings.MaxDevices && a.abandoned(at) == nil && (!c.Takeover || at.Level < Upkeep) {
+		if d == nil && len(a.devices) >= s.settings.MaxDevices && a.abandoned(at) == nil && (!takeover || at.Level < Upkeep) {
 			return Result{Code: TooManyDevices}
 		}
 		return Result{}
 	}
-	if h := a.holder(); h != nil && h != d && !c.Takeover {
+	if h := a.holder(); h != nil && h != d && !takeover {
 		return Result{Code: LoggedInElsewhere, Label: h.label, Since: h.since}
 	}
 	return Result{}

@@ -72,6 +72,10 @@ type Settings struct {
 
 	HideNames       bool  `json:",omitempty"` // a login with an unknown name is refused like one with a wrong password
 	GuestDailyFiles int64 `json:",omitempty"` // bytes that a guest uploads in a day; 0: no limit
+
+	RequireProvider bool `json:",omitempty"` // members and administrators sign in only through the provider
+	SessionIdleSec  int  `json:",omitempty"` // a person's device ends when it was unused for so long; 0: after 90 days
+	SessionMaxSec   int  `json:",omitempty"` // it ends so long after its sign-in; 0: only company sign-in has a limit
 }
 
 // DefaultSettings are those of a new cluster.
@@ -93,6 +97,10 @@ type Identity struct {
 	Admin  bool
 	Guest  bool
 	Bot    bool
+
+	Linked     bool // it signs in through the provider
+	MustLink   bool // it is not linked, and company sign-in is required of it
+	NoPassword bool
 }
 
 // Attachment is what a feed needs to know of the device that wants it.

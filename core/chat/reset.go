@@ -52,21 +52,33 @@ func (CreateReset) decode(r *reader) Command {
 }
 
 func (c CreateReset) apply(s *State, x execution) {
+	switch a := s.linkTarget(x, c, MaxClaimLifeNs); {
+	case a == nil:
+	case s.isLinked(a):
+		x.out.Result = Result{Code: CompanySignIn}
+	default:
+		s.putReset(&resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash})
+		s.touchRow(resetLinkTable, rowKey{uint64(a.uid)})
+	}
+}
+
+// linkTarget finds the account that a reset link or a rescue link is for, or refuses.
+func (s *State) linkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
 	switch a := s.target(x.by(), c.Name, x.out); {
 	case a == nil:
 	case s.settings.OpenAuth:
 		x.out.Result = Result{Code: NoPasswords}
 	case a.program:
 		x.out.Result = Result{Code: IsBot}
-	case c.Hash == InviteHash{}, c.LifeNs < 1, c.LifeNs > MaxClaimLifeNs, c.LifeNs > MaxResetLifeNs && !s.isUnclaimed(a):
+	case c.Hash == InviteHash{}, c.LifeNs < 1, c.LifeNs > maxLifeNs, c.LifeNs > MaxResetLifeNs && !s.isUnclaimed(a):
 		x.out.Result = Result{Code: BadReset}
 	case a.suspended:
 		x.out.Result = Result{Code: Suspended}
 	default:
-		s.putReset(&resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash})
-		s.touchRow(resetLinkTable, rowKey{uint64(a.uid)})
 		x.out.Result.Recreated = a.recreated
+		return a
 	}
+	return nil
 }
 
 func (c CreateReset) audit(*Outcome) string {
@@ -84,7 +96,7 @@ type UseReset struct {
 func (c UseReset) info() Info {
 	return Info{
 		Kind: 21, Name: "usereset", Level: Teams, From: FromAccounts, Rate: Unlimited,
-		Account: c.Name, FirstContact: true, Token: c.Token, SetsPassword: true,
+		Account: c.Name, FirstContact: true, Token: c.Token, SetsPassword: true, Ways: waysOf(ByCode, ByRecoveryCode),
 	}
 }
 
@@ -106,12 +118,12 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	a := s.names[fold(c.Name)]
-	s.setPassword(x.at, a, x.evidence.Hash)
-	for _, d := range slices.Clone(a.devices) {
-		s.endDevice(x.at, d, "a password reset", x.out)
+	if x.out.Result.Code = s.refuseEntry(x, a); x.out.Result.Code != OK {
+		return
 	}
-	x.evidence.Version = a.version
-	s.login(x.at, x.id, Login{Name: c.Name, Label: c.Label}, x.evidence, x.out)
+	s.setPassword(x.at, a, x.evidence.Hash)
+	s.endAllDevices(x.at, a, "a password reset", x.out)
+	s.enter(x, a, c.Label)
 }
 
 func (UseReset) audit(*Outcome) string { return "set a new password with a reset link" }

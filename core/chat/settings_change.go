@@ -132,7 +132,7 @@ func (o *option) describe() Setting {
 		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
 		d.Allowed = strings.Join(o.words[:last], ", ") + " or " + o.words[last]
 	} else if o.period {
-		d.Value, d.Allowed = formatPeriod(o.number.value()), "off or 1s to "+formatPeriod(o.number.max)
+		d.Value, d.Allowed = formatPeriod(o.number.value()), "off or "+formatPeriod(max(1, o.number.min))+" to "+formatPeriod(o.number.max)
 	} else if o.size {
 		d.Value, d.Allowed = formatSize(cmp.Or(o.number.value(), o.unset)), "1B to "+formatSize(o.number.max)
 		if o.number.min == 0 {
@@ -159,7 +159,7 @@ func (o *option) set(value string) bool {
 	} else if o.size {
 		n, err = parseSize(value)
 	}
-	if o.words != nil || err != nil || n < o.number.min/o.unit || n > o.number.max/o.unit {
+	if o.words != nil || err != nil || n < o.number.min/o.unit && !(o.period && n == 0) || n > o.number.max/o.unit {
 		return false
 	}
 	o.number.set(n * o.unit)

@@ -22,6 +22,8 @@ func TestSetEverySetting(t *testing.T) {
 	w := lived(t, multi)
 	w.internal(Raise{Level: NewestLevel})
 	w.at.Level = NewestLevel
+	w.operated(SetProvider{acme}, OK) // company sign-in can be required once an administrator has used it
+	w.operated(SetRole{Name: w.signIn("linked", employee("linked"), OK).Label, Admin: true}, OK)
 	for i, s := range w.s.Settings().Describe()[1:] {
 		for _, value := range strings.Fields(strings.NewReplacer(",", "", " or ", " ", " to ", " ").Replace(s.Allowed)) {
 			equal(t, s.Name, w.operate(Set{s.Name, value}).Code, OK)

@@ -36,6 +36,9 @@ func (s *Settings) teamList() []setting {
 		{name: editName, flag: &s.EditAlways, max: 1, level: Upkeep},
 		{name: "hide-names", flag: &s.HideNames, max: 1, level: Upkeep},
 		{name: "guest-daily-files", time: &s.GuestDailyFiles, max: maxFileQuota, level: Upkeep},
+		{name: requireProviderName, flag: &s.RequireProvider, max: 1, level: Upkeep},
+		{name: "session-idle", number: &s.SessionIdleSec, max: 90 * daySec, level: Upkeep},
+		{name: "session-max", number: &s.SessionMaxSec, max: 365 * daySec, level: Upkeep},
 	}
 }
 
@@ -43,6 +46,8 @@ func (s *Settings) teamOptions() []option {
 	list := s.teamList()
 	password, every, keep, file, own, all := list[0], list[1], list[2], list[3], list[4], list[5]
 	names, guests := list[8], list[9]
+	idle, age := list[11], list[12]
+	idle.min = minIdleSec
 	keep.min = 1
 	file.min = 1
 	return []option{
@@ -56,6 +61,9 @@ func (s *Settings) teamOptions() []option {
 		{name: editName, meaning: "how long authors can edit a message; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
 		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password", words: []string{"off", "on"}, flags: []*bool{names.flag}},
 		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests, unit: 1, size: true},
+		{name: requireProviderName, meaning: "whether members must sign in through the identity provider; guests and bots never must", words: []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
+		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days", number: idle, unit: 1, period: true},
+		{name: age.name, meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in", number: age, unit: 1, period: true},
 	}
 }
 
@@ -79,7 +87,12 @@ func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 	if err != nil || at.Level < teamSettingLevel(c.Name) {
 		return BadSetting
 	}
+	if code := s.refuseRequirement(next); code != OK {
+		return code
+	}
+	s.sharpenLastUses(at, next)
 	s.settings = next
+	s.beginAges(at)
 	s.touchRow(teamSettingTable, rowKey{uint64(id)})
 	return OK
 }

@@ -55,6 +55,12 @@ type State struct {
 	programs programs
 	imports  imports
 
+	provider  Provider
+	links     rowSet[providerLink]
+	addresses rowSet[claimAddress]
+	grants    rowSet[signInGrant]
+	signIns   rowSet[deviceSignIn]
+
 	changed changes
 	chained []byte      // scratch of Chain
 	values  []row.Value // what is left of the block that rows are cut from …
@@ -99,6 +105,8 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 		return
 	}
 	switch {
+	case ev.Proof != nil && !info.Ways.Has(ev.Proof.Way):
+		out.Result.Code = BadProof
 	case info.From.Any(FromAccounts), info.From.Any(FromAdmins) && d.owner.admin:
 		x := execution{at: at, id: dev, device: d, evidence: ev, out: out}
 		if cost := s.dailyCost(at, d, cmd, &info); cost > 0 {
@@ -111,7 +119,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 	case info.From.Any(FromAdmins):
 		out.Result.Code = NotAdmin
 	}
-	_, login := cmd.(Login)
+	login := info.FirstContact && info.WhenFenced                                          // a Login or a SignIn
 	if d = s.devices[dev]; d != nil && !s.fenced(d) && !(login && out.Result.Code != OK) { // a Set may fence its caller
 		s.use(at, d)
 	}

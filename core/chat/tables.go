@@ -30,6 +30,7 @@ var tables = []*table{
 	backupRecipientState,
 	continuedState, updateState, importNoteState, messageNoteState,
 	sharedMentionState, mentionSourceState,
+	providerState, providerLinkState, claimAddressState, signInGrantState, deviceSignInState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -46,6 +46,8 @@ type Evidence struct {
 	Named string
 	// Unsent says that Message had lost its text when the leader read it, from level Teams on.
 	Unsent bool
+	// Proof is nil unless the call came with more than a password, or without one. From level Upkeep on.
+	Proof *Proof
 }
 
 // Code is why a command or a read was refused; empty means it was not.

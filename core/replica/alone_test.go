@@ -48,6 +48,7 @@ type alone struct {
 	acked    []ackTo
 	files    folders
 	purged   []raft.Index
+	provider identityProvider
 }
 
 func start(t *testing.T, alter func(*chat.Settings), voters ...raft.ID) *alone {
@@ -116,7 +117,7 @@ func (a *alone) perform(out *replica.Output) (answers []replica.Input) {
 	a.attached = append(a.attached, out.Attached...)
 	a.closed = append(a.closed, out.Closings...)
 	a.cuts = append(a.cuts, out.Cuts...)
-	answers = a.push.do(a.now, out)
+	answers = append(a.push.do(a.now, out), a.provider.do(out)...)
 	if out.Save != nil && a.slowRows && len(out.Save.Effects) > 0 {
 		a.unsaved = out.Save
 	} else if out.Save != nil {

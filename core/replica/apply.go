@@ -89,6 +89,8 @@ func (m *Machine) internalApplied(cmd chat.Command, out *Output) {
 		m.relays.postApplied(m, &c, out)
 	case chat.ImportMessage:
 		m.relays.importApplied(m, &c, out)
+	case chat.Refreshed:
+		m.refresher.applied(m, c, out)
 	case chat.LoseFiles:
 		if len(m.outcome.Files) > 0 {
 			m.noteAdministered("the leader", chat.Audit(cmd, &m.outcome), out)
@@ -191,6 +193,13 @@ func (m *Machine) noteOutcome(dev session.DeviceID, cmd chat.Command, out *Outpu
 		n.Kind, n.Name = AccountMade, c.Name
 	case chat.Login:
 		n.Kind, n.Name = DeviceOpened, c.Name
+	case chat.SignIn:
+		if n.Kind, n.Name = DeviceOpened, m.outcome.Result.Label; m.outcome.Result.Sent {
+			n.Kind = AccountMade
+		}
+		if did := chat.Audit(cmd, &m.outcome); did != "" {
+			m.noteAdministered(n.Name, did, out)
+		}
 	case chat.Logout:
 		n.Kind, n.Name = LoggedOff, m.outcome.Name
 	case chat.DeleteAccount:

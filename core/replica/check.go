@@ -62,7 +62,7 @@ func (m *Machine) Clone() *Machine {
 	c.shares.full = maps.Clone(m.shares.full)
 	c.reads.pending = slices.Clone(m.reads.pending)
 	c.operations, c.operatorEntries = slices.Clone(m.operations), slices.Clone(m.operatorEntries)
-	c.relays = m.relays.clone()
+	c.relays, c.refresher = m.relays.clone(), m.refresher.clone()
 	c.log.marks, c.files, c.notifier = slices.Clone(m.log.marks), m.files.clone(), m.notifier.clone()
 	return &c
 }
@@ -80,7 +80,7 @@ func (m *Machine) Hash() uint64 {
 		uint64(m.applied), uint64(m.clock), uint64(m.clockedAt), uint64(m.date), flag(m.ready), flag(m.resigning),
 		s.seq, flag(s.out), s.carried, uint64(s.durable), s.raft.Seq, uint64(len(s.cold)), uint64(len(s.sealed)), uint64(s.idle), flag(s.proven),
 		uint64(m.overlay.floor), uint64(len(m.overlay.entries)), m.fetches.nextID, uint64(len(m.fetches.out)),
-		uint64(m.turns.open), uint64(m.turns.owed), uint64(len(m.turns.ring)), uint64(len(d.held)), uint64(len(d.placed)), uint64(len(d.waiting)), uint64(len(d.secrets)), d.nextID,
+		uint64(m.turns.open), uint64(m.turns.owed), uint64(len(m.turns.ring)), uint64(len(d.held)), uint64(len(d.placed)), uint64(len(d.waiting)), uint64(len(d.secrets) + len(d.proofs)), d.nextID,
 		m.reads.lastID, uint64(len(m.reads.pending)), uint64(m.heard.nextTell), uint64(m.heard.nextHeard),
 		uint64(m.heard.nextExpire), uint64(len(m.heard.items)), uint64(len(m.courier.transfers)),
 		uint64(m.log.compact), uint64(m.log.bytes), m.courier.lastID, flag(m.room.short), flag(m.room.full), uint64(m.batchLimit()),
@@ -104,7 +104,7 @@ func (m *Machine) Hash() uint64 {
 	for _, o := range m.operations {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
 	}
-	fmt.Fprint(f, m.relays.summary(m), m.files.summary(), m.notifier.summary(), m.erasure.summary(m))
+	fmt.Fprint(f, m.relays.summary(m), m.files.summary(), m.notifier.summary(), m.erasure.summary(m), m.refresher.summary())
 	return f.Sum64()
 }
 

@@ -5,7 +5,7 @@
 // on a save only after its Stored.
 //
 // The rest of this comment is a map of the package. The first parts are methods of Machine, and may use each other's state. The last
-// four own theirs. The package storagetest has the tests that every store must pass.
+// five own theirs. The package storagetest has the tests that every store must pass.
 //
 // # The machine
 //
@@ -23,6 +23,7 @@
 //
 //   - door.go, callers.go: admission, and who waits for which entry.
 //   - password.go, guess.go, reset.go, rate.go: passwords, and the limits on guesses and floods.
+//   - proof.go: proofs beside a password, or in its place.
 //   - evidence.go, own_count.go: what the leader reads from the store for a command.
 //   - operator.go: the commands of operators.
 //
@@ -125,6 +126,16 @@
 // readers, survey, previewFetched.
 //
 // Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, store, turns.
+//
+// # Refreshing sign-ins
+//
+//   - refresh.go: the leader asks the identity provider whether it still knows each linked account.
+//
+// State: refresher.
+//
+// Entry points: tend, deadline, applied, clone, summary, done, warning.
+//
+// Uses: comparing, raft, ready, resigning, room.
 //
 // # Relayed posts
 //

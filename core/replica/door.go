@@ -20,7 +20,8 @@ type door struct {
 	waiting map[ask]callers         // proposed: who gets the answer
 	placed  []placed                // proposed here, by index
 	secrets map[uint64]waiting      // a password is being checked or hashed
-	nextID  uint64                  // of Verify and Hash
+	proofs  []pendingProof          // the same for other proofs
+	nextID  uint64                  // of Verify, Hash and CheckProof
 	rates   map[usage]time.Duration // when the account's bucket will be full again
 	origins map[string]contacts     // the same for first contacts, by address
 	guesses map[guesser]guessed     // the same for wrong passwords
@@ -369,12 +370,13 @@ func (m *Machine) reply(c *Call, r Reply, out *Output) {
 
 // owes tells whether callers wait for an answer.
 func (d *door) owes() bool {
-	return len(d.held)+len(d.batch)+len(d.placed)+len(d.secrets) > 0
+	return len(d.held)+len(d.batch)+len(d.placed)+len(d.secrets)+len(d.proofs) > 0
 }
 
 func (d *door) clone() door {
 	c := *d
 	c.held, c.batch, c.placed = slices.Clone(d.held), slices.Clone(d.batch), slices.Clone(d.placed)
+	c.proofs = slices.Clone(d.proofs)
 	c.waiting, c.secrets = maps.Clone(d.waiting), maps.Clone(d.secrets)
 	c.rates, c.origins, c.guesses = maps.Clone(d.rates), maps.Clone(d.origins), maps.Clone(d.guesses)
 	return c

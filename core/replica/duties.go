@@ -68,6 +68,10 @@ func (w *dutyWalk) duties() {
 		func(m *Machine, _ time.Duration, out *Output) { m.erasure.sweep(m, out) },
 		func(m *Machine) time.Duration { return m.erasure.sweepDeadline(m) },
 	)
+	w.duty(
+		func(m *Machine, now time.Duration, out *Output) { m.refresher.tend(m, now, out) },
+		func(m *Machine) time.Duration { return m.refresher.deadline(m) },
+	)
 	w.duty((*Machine).forwardOperations, (*Machine).operationDeadline)
 	w.duty(
 		func(m *Machine, _ time.Duration, out *Output) { m.relays.tend(m, out) },

@@ -177,9 +177,11 @@ type Call struct {
 	Date   int64  // the shell's wall clock, Unix milliseconds
 	Short  bool   // the new password is shorter than this server takes
 
-	Invite chat.InviteHash // Signup, UseReset: SHA-256 of the code that the client presented; zero: none
+	Invite chat.InviteHash // Signup, UseReset, SignIn: SHA-256 of the code that the client presented; zero: none
 
 	Anchor session.Anchor // the newest that the client got: rollback.go
+
+	Way chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see proof.go
 }
 
 // Code is why a server did not admit a call. Packages session and chat have further codes.
@@ -532,6 +534,9 @@ type Output struct {
 	Clock         *ClockQuery
 
 	Purge *Purge // see purge.go
+
+	Proofs    []CheckProof // see proof.go
+	Refreshes []Refresh    // see refresh.go
 }
 
 // Reset empties o and keeps its capacity.

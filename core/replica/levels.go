@@ -164,6 +164,9 @@ func needs(c *Call) uint8 {
 	if _, own := c.Query.(shellQuery); c.Query != nil && !own {
 		return chat.FirstLevel
 	}
+	if c.Way != chat.ByPassword {
+		return max(chat.Upkeep, LevelOf(c.Command, c.Query))
+	}
 	return LevelOf(c.Command, c.Query)
 }
 

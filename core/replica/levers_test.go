@@ -174,6 +174,25 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 		{"E_NO_PASSWORDS", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateReset{Name: "bob"}) }},
 		{"E_BAD_RESET", true, passwords, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateReset{Name: "bob"}) }},
 		{"E_NO_SUCH_RESET", true, passwords, func(a *alone) replica.Reply { newest(a); return a.useReset(3, "here", chat.InviteHash{1}) }},
+		{"E_BAD_PROOF", true, passwords, signInAfter(chat.Proof{Refusal: chat.BadProof})},
+		{"E_PROOF_SPENT", true, passwords, signInAfter(chat.Proof{Refusal: chat.ProofSpent})},
+		{"E_PROVIDER_AWAY", true, passwords, signInAfter(chat.Proof{Refusal: chat.ProviderAway})},
+		{"E_NOT_ADMITTED", true, passwords, signInAfter(chat.Proof{Claims: chat.Claims{Subject: "eve"}})},
+		{"E_NO_PROVIDER", true, passwords, func(a *alone) replica.Reply { newest(a); return a.call(signInCall(3, chat.ByProvider)) }},
+		{"E_NOT_APPROVED", false, passwords, func(a *alone) replica.Reply { newest(a); return a.call(signInCall(3, chat.ByApproval)) }},
+		{"E_PROOF_NEEDED", true, passwords, func(a *alone) replica.Reply { return a.do(newest(a), chat.ApproveDevice{}) }},
+		{"E_LINK_NEEDED", true, passwords, func(a *alone) replica.Reply {
+			return a.do(a.setProvider(1), chat.Set{Name: "company-sign-in", Value: "required"})
+		}},
+		{"E_OTHER_IDENTITY", true, passwords, func(a *alone) replica.Reply {
+			ada := a.setProvider(1)
+			return a.call(replica.Call{Device: ada.dev, Token: ada.tok, DSeq: ada.next, Secret: true, Way: chat.ByProvider, Command: chat.Prove{}})
+		}},
+		{"E_COMPANY_SIGN_IN", true, passwords, func(a *alone) replica.Reply {
+			ada := a.setProvider(1)
+			a.call(signInCall(3, chat.ByProvider))
+			return a.do(ada, chat.ResetPassword{Name: "cy"})
+		}},
 		{"E_BAD_INVITE", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateInvite{}) }},
 		{"E_SUSPENDED", true, nil, func(a *alone) replica.Reply {
 			a.do(administrator(a), chat.Suspend{Name: "bob"})

@@ -58,10 +58,11 @@ type Machine struct {
 	changes         changes
 
 	// Other files use these parts only through the entry points that doc.go lists.
-	files    files
-	notifier notifier
-	erasure  erasure
-	relays   relays
+	files     files
+	notifier  notifier
+	erasure   erasure
+	relays    relays
+	refresher refresher
 
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again
@@ -195,6 +196,10 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.verified(now, in, out)
 	case Hashed:
 		m.hashed(now, in, out)
+	case ProofChecked:
+		m.proofChecked(in, out)
+	case RefreshDone:
+		m.refresher.done(m, in, out)
 	case Attach:
 		m.attach(now, in, out)
 	case Ack:
@@ -244,6 +249,9 @@ func (m *Machine) Settings() chat.Settings {
 	}
 	return m.chat.Settings()
 }
+
+// ProviderTrouble is the leader's warning while it cannot refresh sign-ins at the identity provider. Otherwise it is empty.
+func (m *Machine) ProviderTrouble() string { return m.refresher.warning(m) }
 
 // Raft, Chat and Sessions are there for checkers to look at. They are not to be changed. While the log is
 // being mended there are none.

@@ -10,6 +10,9 @@ import (
 // prove is the third stage: commands that need a password have it checked, those that set one have
 // it hashed. Nobody learns from the time it takes whether a name exists.
 func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
+	if w.call.Way != chat.ByPassword && m.admitWay(now, w, out) {
+		return
+	}
 	if m.chat.Settings().OpenAuth {
 		m.enqueue(*w, out)
 		return
@@ -29,8 +32,8 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.enqueue(*w, out)
 	case !w.call.Secret:
 		m.refuse(&w.call, string(BadPassword), out)
-	case !info.ChecksPassword && !reset:
-		m.askHash(*w, out)
+	case !info.ChecksPassword && !reset, w.call.Way == chat.ByFreshProof:
+		m.passwordPassed(*w, out)
 	default:
 		if code, after := m.guess(now, w); code != "" {
 			if code == Guesses {
@@ -78,6 +81,15 @@ func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *O
 		m.refuse(c, string(session.NoSession), out)
 		return
 	}
+	if c.Way != chat.ByPassword && !isSecondFactor(c.Way) {
+		m.askProof(w, out)
+	} else if !m.trySinglePassword(w, out) {
+		m.askVerify(w, out)
+	}
+}
+
+func (m *Machine) askVerify(w waiting, out *Output) {
+	c := &w.call
 	hash, version := m.credential(c)
 	w.evidence.Version = version
 	id := m.keepSecret(w)
@@ -122,11 +134,15 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 		return
 	}
 	delete(m.door.secrets, in.ID)
+	if p := w.evidence.Proof; p != nil && p.Way == chat.BySinglePassword && !in.OK && !in.Busy { // it may be the ordinary one
+		w.evidence.Proof = nil
+		m.askVerify(w, out)
+		return
+	}
 	m.countGuess(&w, !in.OK && !in.Busy, out)
 	_, login := w.call.Command.(chat.Login)
 	hidden := login && m.hidesNames()
 	unknownName := login && w.evidence.Version == 0 && !hidden // the log refuses it
-	passwd := chat.InfoOf(w.call.Command).SetsPassword
 	switch {
 	case m.unfit():
 		m.redirect(&w.call, out)
@@ -145,10 +161,8 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 		m.reply(&w.call, r, out)
 	case hidden && m.sessions.Authenticate(w.call.Device, w.call.Token) == session.Stranger && m.tooManyLogins(now, &w.call, out):
 		m.door.traceless(w.origin())
-	case passwd:
-		m.askHash(w, out)
 	default:
-		m.enqueue(w, out)
+		m.passwordPassed(w, out)
 	}
 }
 

@@ -87,10 +87,14 @@ func (m *Machine) loginBucket() (cell time.Duration, burst int) {
 // tooManyLogins refuses the first contact of a device whose account has had too many new ones.
 func (m *Machine) tooManyLogins(now time.Duration, c *Call, out *Output) bool {
 	login, ok := c.Command.(chat.Login)
-	if !ok || m.chat.Settings().SendPerSec == 0 || m.chat.Level() < chat.Teams { // below, the limit could not be changed
+	uid, _ := m.chat.Lookup(login.Name)
+	return ok && m.tooManyLoginsOf(uid, now, c, out)
+}
+
+func (m *Machine) tooManyLoginsOf(uid chat.UID, now time.Duration, c *Call, out *Output) bool {
+	if m.chat.Settings().SendPerSec == 0 || m.chat.Level() < chat.Teams { // below, the limit could not be changed
 		return false
 	}
-	uid, _ := m.chat.Lookup(login.Name)
 	cell, burst := m.loginBucket()
 	_, after := spend(now, m.door.rates[usage{uid, loggingIn}], cell, burst)
 	if after > 0 {
@@ -106,7 +110,8 @@ func (m *Machine) countContact(origin string, cmd chat.Command, r *Reply) {
 	if origin == "" || !m.knowsTeams() || m.chat.Settings().SendPerSec == 0 {
 		return
 	}
-	if _, login := cmd.(chat.Login); login && r.Code == "" {
+	_, signIn := cmd.(chat.SignIn)
+	if _, login := cmd.(chat.Login); (login || signIn) && r.Code == "" {
 		cell, burst := m.loginBucket()
 		m.door.spend(m.now, usage{r.Result.UID, loggingIn}, cell, burst)
 	}

@@ -9,7 +9,7 @@ import (
 // in doubt could never learn the outcome.
 func (m *Machine) admitReset(w *waiting, c chat.UseReset, out *Output) {
 	m.countGuess(w, !m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)), out)
-	m.askHash(*w, out)
+	m.passwordPassed(*w, out)
 }
 
 // endedBy says who ended a device, but only to that device.

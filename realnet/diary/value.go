@@ -41,9 +41,9 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Recovered]():         {10},
 	reflect.TypeFor[replica.Presence]():          {1},
 	reflect.TypeFor[replica.Ack]():               {4},
-	reflect.TypeFor[replica.Call]():              {13, 14, 15, 15},
+	reflect.TypeFor[replica.Call]():              {13, 14, 15, 15, 16},
 	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13},
-	reflect.TypeFor[chat.Identity]():             {6, 6, 7, 7},
+	reflect.TypeFor[chat.Identity]():             {6, 6, 7, 7, 9},
 	reflect.TypeFor[replica.Reply]():             {13, 16, 18, 18, 33},
 	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24},
 	reflect.TypeFor[replica.Attach]():            {7, 7, 9, 9},
@@ -75,7 +75,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.NotifySettings]():       {6, 6, 6, 6, 6},
 	reflect.TypeFor[replica.ListConversations](): {3, 3, 3, 3},
 	reflect.TypeFor[replica.Listing]():           {3, 3, 3, 3},
-	reflect.TypeFor[replica.Output]():            {18, 19, 20, 20},
+	reflect.TypeFor[replica.Output]():            {18, 19, 20, 20, 24},
 }
 
 // fields is how many of a type's fields are in a diary.

@@ -388,6 +388,9 @@ func appendIdentityJSON(b []byte, m *wire.Identity) []byte {
 	b = append(strconv.AppendBool(append(b, `"admin":`...), m.GetAdmin()), ',')
 	b = append(strconv.AppendBool(append(b, `"guest":`...), m.GetGuest()), ',')
 	b = append(strconv.AppendBool(append(b, `"bot":`...), m.GetBot()), ',')
+	b = append(strconv.AppendBool(append(b, `"linked":`...), m.GetLinked()), ',')
+	b = append(strconv.AppendBool(append(b, `"mustLink":`...), m.GetMustLink()), ',')
+	b = append(strconv.AppendBool(append(b, `"noPassword":`...), m.GetNoPassword()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -727,6 +730,8 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(strconv.AppendBool(append(b, `"hasToken":`...), m.GetHasToken()), ',')
 	b = append(strconv.AppendBool(append(b, `"unclaimed":`...), m.GetUnclaimed()), ',')
 	b = append(appendText(append(b, `"tokenHolder":`...), m.GetTokenHolder()), ',')
+	b = append(strconv.AppendBool(append(b, `"linked":`...), m.GetLinked()), ',')
+	b = append(strconv.AppendBool(append(b, `"removed":`...), m.GetRemoved()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -36,6 +36,8 @@ declare namespace Sent {
     newPassword?: string;
     anchor?: number | `${bigint}`;
     check?: number | `${bigint}`;
+    way?: Way;
+    proof?: string;
   } & OneOf<CallWhat>;
 
   type CallWhat = {
@@ -74,6 +76,12 @@ declare namespace Sent {
     endDevices: EndDevices;
     createReset: CreateReset;
     useReset: UseReset;
+    signIn: SignIn;
+    prove: FreshProof;
+    linkProvider: LinkProvider;
+    unlink: Unlink;
+    approveDevice: ApproveDevice;
+    createSinglePassword: CreateSinglePassword;
     listAccounts: AccountsRequest;
     listAllRooms: ListAllRooms;
     listSettings: SettingsRequest;
@@ -118,6 +126,16 @@ declare namespace Sent {
     takeHook: TakeHook;
     listBelongings: ListBelongings;
   };
+
+  type Way =
+    | 'WAY_PASSWORD'
+    | 'WAY_PROVIDER'
+    | 'WAY_CODE'
+    | 'WAY_RECOVERY_CODE'
+    | 'WAY_PASSKEY'
+    | 'WAY_APPROVAL'
+    | 'WAY_RESCUE'
+    | 'WAY_FRESH_PROOF';
 
   type Signup = {
     name?: string;
@@ -322,6 +340,29 @@ declare namespace Sent {
     name?: string;
     label?: string;
     code?: Base64;
+  };
+
+  type SignIn = {
+    name?: string;
+    label?: string;
+    takeover?: boolean;
+    code?: Base64;
+  };
+
+  type FreshProof = Record<string, never>;
+
+  type LinkProvider = Record<string, never>;
+
+  type Unlink = {
+    name?: string;
+  };
+
+  type ApproveDevice = {
+    code?: string;
+  };
+
+  type CreateSinglePassword = {
+    hash?: Base64;
   };
 
   type AccountsRequest = {
@@ -907,6 +948,9 @@ declare namespace Received {
     admin: boolean;
     guest: boolean;
     bot: boolean;
+    linked: boolean;
+    mustLink: boolean;
+    noPassword: boolean;
   };
 
   type Found = {
@@ -984,6 +1028,8 @@ declare namespace Received {
     hasToken: boolean;
     unclaimed: boolean;
     tokenHolder: string;
+    linked: boolean;
+    removed: boolean;
   };
 
   type RoomList = {

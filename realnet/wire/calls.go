@@ -420,7 +420,7 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows, departureRows)
+}, conversationRows, choiceRows, fileRows, notifyRows, erasureRows, programRows, departureRows, signInRows)
 
 // rowsByType finds a row by any of its types.
 var rowsByType = func() map[reflect.Type]*callRow {
@@ -461,6 +461,9 @@ func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 func LevelOf(w *Call) uint8 {
 	cmd, q, _ := decodeWhat(w)
 	level := replica.LevelOf(cmd, q)
+	if w.GetWay() != Way_WAY_PASSWORD {
+		level = max(level, chat.Upkeep)
+	}
 	if row, what := rowOf(cmd, q); row != nil && row.level != nil {
 		return max(level, row.level(what))
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -15,7 +16,10 @@ type Secrets struct {
 	Device      [SecretLen]byte // the device's token in clear; the machines know its SHA-256
 	Password    string
 	NewPassword string // Passwd, ResetPassword
-	Invite      string // Signup, UseReset: the bytes of the code; the machines know its SHA-256
+	Invite      string // Signup, UseReset, SignIn: the bytes of the code; the machines know its SHA-256
+
+	Way   chat.Way
+	Proof string // what the leader's shell needs to check that way
 }
 
 // TokenOf is what the machines know of a device's secret.
@@ -29,13 +33,14 @@ func HashInvite(code []byte) chat.InviteHash {
 	return sha256.Sum256(code)
 }
 
-// EncodeCall makes a client's call ready to be sent. Conn, Token, Secret, Invite, Origin and Date are the
+// EncodeCall makes a client's call ready to be sent. Conn, Token, Secret, Invite, Way, Origin and Date are the
 // server's to fill in.
 func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	w := &Call{
 		Id: c.ID, Device: clone(c.Device[:]), Secret: clone(s.Device[:]),
 		Dseq: c.DSeq, Through: c.Through, Epoch: c.Pos.Epoch, Index: uint64(c.Pos.Index),
 		Stale: c.Stale, Password: s.Password, NewPassword: s.NewPassword, Anchor: c.Anchor.Index, Check: c.Anchor.Check,
+		Way: Way(s.Way), Proof: s.Proof,
 	}
 	if c.Command != nil && c.Query != nil {
 		return nil, errors.New("a call is a command or a query, not both")
@@ -54,6 +59,9 @@ func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	if m := w.GetUseReset(); m != nil {
 		m.Code = []byte(s.Invite)
 	}
+	if m := w.GetSignIn(); m != nil {
+		m.Code = []byte(s.Invite)
+	}
 	return w, nil
 }
 
@@ -65,7 +73,8 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 	if s, err = decodeSecrets(w); err == nil {
 		c.Token = TokenOf(s.Device)
 		c.Invite = HashInvite([]byte(s.Invite))
-		c.Secret = s.Password != "" || s.NewPassword != ""
+		c.Secret = s.Password != "" || s.NewPassword != "" || s.Proof != ""
+		c.Way = s.Way
 		err = fillAll("device", c.Device[:], w.GetDevice())
 	}
 	if err == nil {
@@ -86,7 +95,8 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 
 func decodeSecrets(w *Call) (s Secrets, err error) {
 	s.Password, s.NewPassword = w.GetPassword(), w.GetNewPassword()
-	s.Invite = string(w.GetSignup().GetInvite()) + string(w.GetUseReset().GetCode()) // a call has one at most
+	s.Invite = string(w.GetSignup().GetInvite()) + string(w.GetUseReset().GetCode()) + string(w.GetSignIn().GetCode()) // a call has one at most
+	s.Way, s.Proof = chat.Way(enumByte(w.GetWay())), w.GetProof()
 	return s, fillAll("device secret", s.Device[:], w.GetSecret())
 }
 
@@ -95,6 +105,9 @@ func decodeSecrets(w *Call) (s Secrets, err error) {
 func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 	if err := errors.Join(text("password", s.Password), text("new password", s.NewPassword)); err != nil {
 		return err
+	}
+	if len(s.Proof) > MaxProof || !utf8.ValidString(s.Proof) {
+		return fmt.Errorf("proof: %d bytes, want at most %d of UTF-8", len(s.Proof), MaxProof)
 	}
 	if n := len(s.Invite); n != 0 && n != InviteLen {
 		return fmt.Errorf("invite code: %d bytes, want %d", n, InviteLen)

@@ -100,6 +100,71 @@ func (RaftKind) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{0}
 }
 
+// Way is chat.Way.
+type Way int32
+
+const (
+	Way_WAY_PASSWORD      Way = 0
+	Way_WAY_PROVIDER      Way = 1
+	Way_WAY_CODE          Way = 2
+	Way_WAY_RECOVERY_CODE Way = 3
+	Way_WAY_PASSKEY       Way = 4
+	Way_WAY_APPROVAL      Way = 5
+	Way_WAY_RESCUE        Way = 6
+	Way_WAY_FRESH_PROOF   Way = 7
+)
+
+// Enum value maps for Way.
+var (
+	Way_name = map[int32]string{
+		0: "WAY_PASSWORD",
+		1: "WAY_PROVIDER",
+		2: "WAY_CODE",
+		3: "WAY_RECOVERY_CODE",
+		4: "WAY_PASSKEY",
+		5: "WAY_APPROVAL",
+		6: "WAY_RESCUE",
+		7: "WAY_FRESH_PROOF",
+	}
+	Way_value = map[string]int32{
+		"WAY_PASSWORD":      0,
+		"WAY_PROVIDER":      1,
+		"WAY_CODE":          2,
+		"WAY_RECOVERY_CODE": 3,
+		"WAY_PASSKEY":       4,
+		"WAY_APPROVAL":      5,
+		"WAY_RESCUE":        6,
+		"WAY_FRESH_PROOF":   7,
+	}
+)
+
+func (x Way) Enum() *Way {
+	p := new(Way)
+	*p = x
+	return p
+}
+
+func (x Way) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Way) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[1].Descriptor()
+}
+
+func (Way) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[1]
+}
+
+func (x Way) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Way.Descriptor instead.
+func (Way) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{1}
+}
+
 // Placement says where a message is shown. With the last two, reply_to is the first message of its thread.
 type Placement int32
 
@@ -134,11 +199,11 @@ func (x Placement) String() string {
 }
 
 func (Placement) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[1].Descriptor()
+	return file_parley_proto_enumTypes[2].Descriptor()
 }
 
 func (Placement) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[1]
+	return &file_parley_proto_enumTypes[2]
 }
 
 func (x Placement) Number() protoreflect.EnumNumber {
@@ -147,7 +212,7 @@ func (x Placement) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Placement.Descriptor instead.
 func (Placement) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{1}
+	return file_parley_proto_rawDescGZIP(), []int{2}
 }
 
 type RoomOp int32
@@ -201,11 +266,11 @@ func (x RoomOp) String() string {
 }
 
 func (RoomOp) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[2].Descriptor()
+	return file_parley_proto_enumTypes[3].Descriptor()
 }
 
 func (RoomOp) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[2]
+	return &file_parley_proto_enumTypes[3]
 }
 
 func (x RoomOp) Number() protoreflect.EnumNumber {
@@ -214,7 +279,7 @@ func (x RoomOp) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomOp.Descriptor instead.
 func (RoomOp) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{2}
+	return file_parley_proto_rawDescGZIP(), []int{3}
 }
 
 type ConfigureOp int32
@@ -259,11 +324,11 @@ func (x ConfigureOp) String() string {
 }
 
 func (ConfigureOp) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[3].Descriptor()
+	return file_parley_proto_enumTypes[4].Descriptor()
 }
 
 func (ConfigureOp) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[3]
+	return &file_parley_proto_enumTypes[4]
 }
 
 func (x ConfigureOp) Number() protoreflect.EnumNumber {
@@ -272,7 +337,7 @@ func (x ConfigureOp) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ConfigureOp.Descriptor instead.
 func (ConfigureOp) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{3}
+	return file_parley_proto_rawDescGZIP(), []int{4}
 }
 
 type RoomOption int32
@@ -308,11 +373,11 @@ func (x RoomOption) String() string {
 }
 
 func (RoomOption) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[4].Descriptor()
+	return file_parley_proto_enumTypes[5].Descriptor()
 }
 
 func (RoomOption) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[4]
+	return &file_parley_proto_enumTypes[5]
 }
 
 func (x RoomOption) Number() protoreflect.EnumNumber {
@@ -321,7 +386,7 @@ func (x RoomOption) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomOption.Descriptor instead.
 func (RoomOption) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{4}
+	return file_parley_proto_rawDescGZIP(), []int{5}
 }
 
 type ListKind int32
@@ -363,11 +428,11 @@ func (x ListKind) String() string {
 }
 
 func (ListKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[5].Descriptor()
+	return file_parley_proto_enumTypes[6].Descriptor()
 }
 
 func (ListKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[5]
+	return &file_parley_proto_enumTypes[6]
 }
 
 func (x ListKind) Number() protoreflect.EnumNumber {
@@ -376,7 +441,7 @@ func (x ListKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ListKind.Descriptor instead.
 func (ListKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{5}
+	return file_parley_proto_rawDescGZIP(), []int{6}
 }
 
 type Class int32
@@ -415,11 +480,11 @@ func (x Class) String() string {
 }
 
 func (Class) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[6].Descriptor()
+	return file_parley_proto_enumTypes[7].Descriptor()
 }
 
 func (Class) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[6]
+	return &file_parley_proto_enumTypes[7]
 }
 
 func (x Class) Number() protoreflect.EnumNumber {
@@ -428,7 +493,7 @@ func (x Class) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Class.Descriptor instead.
 func (Class) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{7}
 }
 
 type EventKind int32
@@ -488,11 +553,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[7].Descriptor()
+	return file_parley_proto_enumTypes[8].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[7]
+	return &file_parley_proto_enumTypes[8]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -501,7 +566,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 type Why int32
@@ -555,11 +620,11 @@ func (x Why) String() string {
 }
 
 func (Why) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[8].Descriptor()
+	return file_parley_proto_enumTypes[9].Descriptor()
 }
 
 func (Why) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[8]
+	return &file_parley_proto_enumTypes[9]
 }
 
 func (x Why) Number() protoreflect.EnumNumber {
@@ -568,7 +633,7 @@ func (x Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Why.Descriptor instead.
 func (Why) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 type Role int32
@@ -607,11 +672,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[9].Descriptor()
+	return file_parley_proto_enumTypes[10].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[9]
+	return &file_parley_proto_enumTypes[10]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -620,7 +685,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 type NotifyLevel int32
@@ -659,11 +724,11 @@ func (x NotifyLevel) String() string {
 }
 
 func (NotifyLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[10].Descriptor()
+	return file_parley_proto_enumTypes[11].Descriptor()
 }
 
 func (NotifyLevel) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[10]
+	return &file_parley_proto_enumTypes[11]
 }
 
 func (x NotifyLevel) Number() protoreflect.EnumNumber {
@@ -672,7 +737,7 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 type PreviewKind int32
@@ -711,11 +776,11 @@ func (x PreviewKind) String() string {
 }
 
 func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[11].Descriptor()
+	return file_parley_proto_enumTypes[12].Descriptor()
 }
 
 func (PreviewKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[11]
+	return &file_parley_proto_enumTypes[12]
 }
 
 func (x PreviewKind) Number() protoreflect.EnumNumber {
@@ -724,7 +789,7 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 type MeetRequest struct {
@@ -2429,6 +2494,8 @@ type Account struct {
 	HasToken      bool                   `protobuf:"varint,291,opt,name=has_token,json=hasToken,proto3" json:"has_token,omitempty"`         // a bot can log in
 	Unclaimed     bool                   `protobuf:"varint,292,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"`                       // a person has no password yet
 	TokenHolder   string                 `protobuf:"bytes,100,opt,name=token_holder,json=tokenHolder,proto3" json:"token_holder,omitempty"` // who got a bot's token; empty: it is not known
+	Linked        bool                   `protobuf:"varint,160,opt,name=linked,proto3" json:"linked,omitempty"`                             // it signs in through the provider
+	Removed       bool                   `protobuf:"varint,161,opt,name=removed,proto3" json:"removed,omitempty"`                           // the provider has ended its sign-in
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2559,6 +2626,20 @@ func (x *Account) GetTokenHolder() string {
 		return x.TokenHolder
 	}
 	return ""
+}
+
+func (x *Account) GetLinked() bool {
+	if x != nil {
+		return x.Linked
+	}
+	return false
+}
+
+func (x *Account) GetRemoved() bool {
+	if x != nil {
+		return x.Removed
+	}
+	return false
 }
 
 // Missing asks for entries that are damaged, from this one on.
@@ -3637,6 +3718,8 @@ type Call struct {
 	NewPassword string                 `protobuf:"bytes,10,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // passwd, reset password
 	Anchor      uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"`                             // the highest index for which the client got a check, and …
 	Check       uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`                               // … that check. A cluster that went back in time answers E_OTHER_HISTORY
+	Way         Way                    `protobuf:"varint,410,opt,name=way,proto3,enum=parley.v1.Way" json:"way,omitempty"`               // what the caller shows beside a password, or in its place
+	Proof       string                 `protobuf:"bytes,411,opt,name=proof,proto3" json:"proof,omitempty"`                               // what the leader needs to check that; at most 16 KiB
 	// Types that are valid to be assigned to What:
 	//
 	//	*Call_Signup
@@ -3674,6 +3757,12 @@ type Call struct {
 	//	*Call_EndDevices
 	//	*Call_CreateReset
 	//	*Call_UseReset
+	//	*Call_SignIn
+	//	*Call_Prove
+	//	*Call_LinkProvider
+	//	*Call_Unlink
+	//	*Call_ApproveDevice
+	//	*Call_CreateSinglePassword
 	//	*Call_ListAccounts
 	//	*Call_ListAllRooms
 	//	*Call_ListSettings
@@ -3834,6 +3923,20 @@ func (x *Call) GetCheck() uint64 {
 		return x.Check
 	}
 	return 0
+}
+
+func (x *Call) GetWay() Way {
+	if x != nil {
+		return x.Way
+	}
+	return Way_WAY_PASSWORD
+}
+
+func (x *Call) GetProof() string {
+	if x != nil {
+		return x.Proof
+	}
+	return ""
 }
 
 func (x *Call) GetWhat() isCall_What {
@@ -4153,6 +4256,60 @@ func (x *Call) GetUseReset() *UseReset {
 	if x != nil {
 		if x, ok := x.What.(*Call_UseReset); ok {
 			return x.UseReset
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSignIn() *SignIn {
+	if x != nil {
+		if x, ok := x.What.(*Call_SignIn); ok {
+			return x.SignIn
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetProve() *FreshProof {
+	if x != nil {
+		if x, ok := x.What.(*Call_Prove); ok {
+			return x.Prove
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetLinkProvider() *LinkProvider {
+	if x != nil {
+		if x, ok := x.What.(*Call_LinkProvider); ok {
+			return x.LinkProvider
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetUnlink() *Unlink {
+	if x != nil {
+		if x, ok := x.What.(*Call_Unlink); ok {
+			return x.Unlink
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetApproveDevice() *ApproveDevice {
+	if x != nil {
+		if x, ok := x.What.(*Call_ApproveDevice); ok {
+			return x.ApproveDevice
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetCreateSinglePassword() *CreateSinglePassword {
+	if x != nil {
+		if x, ok := x.What.(*Call_CreateSinglePassword); ok {
+			return x.CreateSinglePassword
 		}
 	}
 	return nil
@@ -4689,6 +4846,30 @@ type Call_UseReset struct {
 	UseReset *UseReset `protobuf:"bytes,143,opt,name=use_reset,json=useReset,proto3,oneof"`
 }
 
+type Call_SignIn struct {
+	SignIn *SignIn `protobuf:"bytes,412,opt,name=sign_in,json=signIn,proto3,oneof"`
+}
+
+type Call_Prove struct {
+	Prove *FreshProof `protobuf:"bytes,413,opt,name=prove,proto3,oneof"`
+}
+
+type Call_LinkProvider struct {
+	LinkProvider *LinkProvider `protobuf:"bytes,414,opt,name=link_provider,json=linkProvider,proto3,oneof"`
+}
+
+type Call_Unlink struct {
+	Unlink *Unlink `protobuf:"bytes,415,opt,name=unlink,proto3,oneof"`
+}
+
+type Call_ApproveDevice struct {
+	ApproveDevice *ApproveDevice `protobuf:"bytes,416,opt,name=approve_device,json=approveDevice,proto3,oneof"`
+}
+
+type Call_CreateSinglePassword struct {
+	CreateSinglePassword *CreateSinglePassword `protobuf:"bytes,417,opt,name=create_single_password,json=createSinglePassword,proto3,oneof"`
+}
+
 type Call_ListAccounts struct {
 	ListAccounts *AccountsRequest `protobuf:"bytes,144,opt,name=list_accounts,json=listAccounts,proto3,oneof"`
 }
@@ -4931,6 +5112,18 @@ func (*Call_CreateReset) isCall_What() {}
 
 func (*Call_UseReset) isCall_What() {}
 
+func (*Call_SignIn) isCall_What() {}
+
+func (*Call_Prove) isCall_What() {}
+
+func (*Call_LinkProvider) isCall_What() {}
+
+func (*Call_Unlink) isCall_What() {}
+
+func (*Call_ApproveDevice) isCall_What() {}
+
+func (*Call_CreateSinglePassword) isCall_What() {}
+
 func (*Call_ListAccounts) isCall_What() {}
 
 func (*Call_ListAllRooms) isCall_What() {}
@@ -5017,6 +5210,279 @@ func (*Call_TakeHook) isCall_What() {}
 
 func (*Call_ListBelongings) isCall_What() {}
 
+// SignIn is a login without a password. The result's label is the account's name, and sent says that the account is new.
+type SignIn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Takeover      bool                   `protobuf:"varint,3,opt,name=takeover,proto3" json:"takeover,omitempty"`
+	Code          []byte                 `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"` // of an invite, a reset link or a rescue link: 16 bytes, or none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignIn) Reset() {
+	*x = SignIn{}
+	mi := &file_parley_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignIn) ProtoMessage() {}
+
+func (x *SignIn) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
+func (*SignIn) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *SignIn) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SignIn) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *SignIn) GetTakeover() bool {
+	if x != nil {
+		return x.Takeover
+	}
+	return false
+}
+
+func (x *SignIn) GetCode() []byte {
+	if x != nil {
+		return x.Code
+	}
+	return nil
+}
+
+type FreshProof struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FreshProof) Reset() {
+	*x = FreshProof{}
+	mi := &file_parley_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FreshProof) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FreshProof) ProtoMessage() {}
+
+func (x *FreshProof) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FreshProof.ProtoReflect.Descriptor instead.
+func (*FreshProof) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{39}
+}
+
+type LinkProvider struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkProvider) Reset() {
+	*x = LinkProvider{}
+	mi := &file_parley_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkProvider) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkProvider) ProtoMessage() {}
+
+func (x *LinkProvider) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkProvider.ProtoReflect.Descriptor instead.
+func (*LinkProvider) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{40}
+}
+
+type Unlink struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unlink) Reset() {
+	*x = Unlink{}
+	mi := &file_parley_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unlink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unlink) ProtoMessage() {}
+
+func (x *Unlink) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unlink.ProtoReflect.Descriptor instead.
+func (*Unlink) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *Unlink) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ApproveDevice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApproveDevice) Reset() {
+	*x = ApproveDevice{}
+	mi := &file_parley_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApproveDevice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApproveDevice) ProtoMessage() {}
+
+func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApproveDevice.ProtoReflect.Descriptor instead.
+func (*ApproveDevice) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *ApproveDevice) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+type CreateSinglePassword struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateSinglePassword) Reset() {
+	*x = CreateSinglePassword{}
+	mi := &file_parley_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateSinglePassword) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateSinglePassword) ProtoMessage() {}
+
+func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateSinglePassword.ProtoReflect.Descriptor instead.
+func (*CreateSinglePassword) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *CreateSinglePassword) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -5028,7 +5494,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5040,7 +5506,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5053,7 +5519,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Signup) GetName() string {
@@ -5088,7 +5554,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5100,7 +5566,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5113,7 +5579,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Login) GetName() string {
@@ -5145,7 +5611,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5157,7 +5623,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5170,7 +5636,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 type Passwd struct {
@@ -5182,7 +5648,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5194,7 +5660,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5207,7 +5673,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -5225,7 +5691,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5237,7 +5703,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5250,7 +5716,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 type Send struct {
@@ -5267,7 +5733,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5279,7 +5745,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5292,7 +5758,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Send) GetTo() string {
@@ -5345,7 +5811,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5357,7 +5823,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5370,7 +5836,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 type List struct {
@@ -5384,7 +5850,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5396,7 +5862,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5409,7 +5875,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *List) GetPrefix() string {
@@ -5451,7 +5917,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5463,7 +5929,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5476,7 +5942,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *History) GetWith() string {
@@ -5557,7 +6023,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5569,7 +6035,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5582,7 +6048,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -5596,7 +6062,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5608,7 +6074,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5621,7 +6087,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Set) GetName() string {
@@ -5655,7 +6121,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5667,7 +6133,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5680,7 +6146,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Search) GetWords() string {
@@ -5744,7 +6210,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5756,7 +6222,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5769,7 +6235,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -5804,7 +6270,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5816,7 +6282,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5829,7 +6295,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -5863,7 +6329,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5875,7 +6341,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5888,7 +6354,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Block) GetName() string {
@@ -5907,7 +6373,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5919,7 +6385,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5932,7 +6398,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Unblock) GetName() string {
@@ -5950,7 +6416,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5962,7 +6428,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5975,7 +6441,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -5992,7 +6458,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6004,7 +6470,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6017,7 +6483,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -6066,7 +6532,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6078,7 +6544,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6091,7 +6557,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetRole) GetName() string {
@@ -6124,7 +6590,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6136,7 +6602,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6149,7 +6615,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Suspend) GetName() string {
@@ -6168,7 +6634,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6180,7 +6646,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6193,7 +6659,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Resume) GetName() string {
@@ -6212,7 +6678,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6224,7 +6690,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6237,7 +6703,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -6259,7 +6725,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6271,7 +6737,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6284,7 +6750,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -6317,7 +6783,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6329,7 +6795,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6342,7 +6808,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -6362,7 +6828,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6374,7 +6840,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6387,7 +6853,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -6405,7 +6871,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6417,7 +6883,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6430,7 +6896,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 type InviteList struct {
@@ -6442,7 +6908,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6454,7 +6920,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6467,7 +6933,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -6491,7 +6957,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6969,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6982,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -6572,7 +7038,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6584,7 +7050,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6597,7 +7063,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListDevices) GetName() string {
@@ -6617,7 +7083,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6629,7 +7095,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6642,7 +7108,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DeviceList) GetName() string {
@@ -6673,7 +7139,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6685,7 +7151,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6698,7 +7164,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Device) GetId() []byte {
@@ -6754,7 +7220,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6766,7 +7232,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6779,7 +7245,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *EndDevices) GetName() string {
@@ -6814,7 +7280,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6826,7 +7292,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6839,7 +7305,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CreateReset) GetName() string {
@@ -6874,7 +7340,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6886,7 +7352,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6899,7 +7365,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *UseReset) GetName() string {
@@ -6932,7 +7398,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6944,7 +7410,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6957,7 +7423,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -6977,7 +7443,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6989,7 +7455,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7002,7 +7468,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -7035,7 +7501,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7047,7 +7513,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7060,7 +7526,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -7131,7 +7597,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7143,7 +7609,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7156,7 +7622,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Where) GetName() string {
@@ -7187,7 +7653,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7199,7 +7665,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7212,7 +7678,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -7268,7 +7734,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7280,7 +7746,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7293,7 +7759,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -7327,7 +7793,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7339,7 +7805,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7352,7 +7818,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -7380,7 +7846,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7392,7 +7858,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7405,7 +7871,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -7441,7 +7907,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7453,7 +7919,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7466,7 +7932,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -7508,7 +7974,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7520,7 +7986,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7533,7 +7999,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -7566,7 +8032,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7578,7 +8044,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7591,7 +8057,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -7634,7 +8100,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7646,7 +8112,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7659,7 +8125,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -7851,7 +8317,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7863,7 +8329,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7876,7 +8342,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -7933,7 +8399,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7945,7 +8411,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7958,7 +8424,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -8003,7 +8469,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8015,7 +8481,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8028,7 +8494,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *React) GetIn() *Where {
@@ -8070,7 +8536,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8082,7 +8548,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8095,7 +8561,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -8130,7 +8596,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8142,7 +8608,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8155,7 +8621,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -8190,7 +8656,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8202,7 +8668,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8215,7 +8681,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -8251,7 +8717,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8263,7 +8729,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8276,7 +8742,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -8318,7 +8784,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8330,7 +8796,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8343,7 +8809,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -8379,7 +8845,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8391,7 +8857,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8404,7 +8870,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -8438,7 +8904,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8450,7 +8916,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8463,7 +8929,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -8488,7 +8954,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8500,7 +8966,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8513,7 +8979,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 type ChoiceList struct {
@@ -8525,7 +8991,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8537,7 +9003,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8550,7 +9016,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -8570,7 +9036,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8582,7 +9048,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8595,7 +9061,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Choice) GetKey() string {
@@ -8625,7 +9091,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8637,7 +9103,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8650,7 +9116,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -8692,7 +9158,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8704,7 +9170,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8717,7 +9183,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -8751,7 +9217,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8763,7 +9229,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8776,7 +9242,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *People) GetList() []*Person {
@@ -8812,7 +9278,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8824,7 +9290,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8837,7 +9303,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -8927,7 +9393,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8939,7 +9405,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8952,7 +9418,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -8981,7 +9447,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8993,7 +9459,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9006,7 +9472,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -9056,7 +9522,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9068,7 +9534,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9081,7 +9547,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -9166,7 +9632,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +9644,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +9657,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -9233,7 +9699,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9245,7 +9711,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9258,7 +9724,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -9304,7 +9770,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9316,7 +9782,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9329,7 +9795,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -9436,7 +9902,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9448,7 +9914,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9461,7 +9927,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -9501,7 +9967,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9513,7 +9979,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9526,7 +9992,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -9550,7 +10016,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9562,7 +10028,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9575,7 +10041,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -9637,7 +10103,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9649,7 +10115,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9662,7 +10128,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -9774,7 +10240,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9786,7 +10252,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9799,7 +10265,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -9828,7 +10294,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9840,7 +10306,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9853,7 +10319,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Member) GetId() uint64 {
@@ -9896,7 +10362,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9908,7 +10374,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9921,7 +10387,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -10036,7 +10502,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10048,7 +10514,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10061,7 +10527,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -10320,7 +10786,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10332,7 +10798,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10345,7 +10811,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Result) GetCode() string {
@@ -10471,7 +10937,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10483,7 +10949,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10496,7 +10962,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Page) GetNames() []string {
@@ -10534,7 +11000,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10546,7 +11012,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10559,7 +11025,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -10657,13 +11123,16 @@ type Identity struct {
 	Admin         bool                   `protobuf:"varint,7,opt,name=admin,proto3" json:"admin,omitempty"`
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`
 	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
+	Linked        bool                   `protobuf:"varint,160,opt,name=linked,proto3" json:"linked,omitempty"`                     // it signs in through the provider
+	MustLink      bool                   `protobuf:"varint,161,opt,name=must_link,json=mustLink,proto3" json:"must_link,omitempty"` // it does not, and company sign-in is required
+	NoPassword    bool                   `protobuf:"varint,162,opt,name=no_password,json=noPassword,proto3" json:"no_password,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10675,7 +11144,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10688,7 +11157,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -10754,6 +11223,27 @@ func (x *Identity) GetBot() bool {
 	return false
 }
 
+func (x *Identity) GetLinked() bool {
+	if x != nil {
+		return x.Linked
+	}
+	return false
+}
+
+func (x *Identity) GetMustLink() bool {
+	if x != nil {
+		return x.MustLink
+	}
+	return false
+}
+
+func (x *Identity) GetNoPassword() bool {
+	if x != nil {
+		return x.NoPassword
+	}
+	return false
+}
+
 // Message is one message as it is stored.
 type Message struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10781,7 +11271,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10793,7 +11283,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10806,7 +11296,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -10952,7 +11442,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10964,7 +11454,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10977,7 +11467,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -11052,7 +11542,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11064,7 +11554,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11077,7 +11567,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -11156,7 +11646,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11168,7 +11658,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11181,7 +11671,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -11325,7 +11815,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11337,7 +11827,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11350,7 +11840,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -11404,7 +11894,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11416,7 +11906,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11429,7 +11919,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -11505,7 +11995,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11517,7 +12007,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11530,7 +12020,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -11945,7 +12435,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11957,7 +12447,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11970,7 +12460,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -12024,7 +12514,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12036,7 +12526,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12049,7 +12539,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *OldName) GetName() string {
@@ -12102,7 +12592,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12114,7 +12604,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12127,7 +12617,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 type RevokeDomainReply struct {
@@ -12141,7 +12631,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12153,7 +12643,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12166,7 +12656,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -12203,7 +12693,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12215,7 +12705,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12228,7 +12718,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -12282,7 +12772,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12294,7 +12784,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12307,7 +12797,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -12370,7 +12860,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12382,7 +12872,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12395,7 +12885,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -12434,7 +12924,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12446,7 +12936,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12459,7 +12949,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -12566,7 +13056,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12578,7 +13068,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12591,7 +13081,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -12630,7 +13120,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12642,7 +13132,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12655,7 +13145,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 type UpgradeRequest struct {
@@ -12666,7 +13156,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12678,7 +13168,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12691,7 +13181,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 type UpgradeReply struct {
@@ -12703,7 +13193,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12715,7 +13205,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12728,7 +13218,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -12749,7 +13239,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12761,7 +13251,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12774,7 +13264,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -12804,7 +13294,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12816,7 +13306,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12829,7 +13319,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -12875,7 +13365,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12887,7 +13377,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12900,7 +13390,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *File) GetKey() string {
@@ -12961,7 +13451,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12973,7 +13463,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12986,7 +13476,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -13005,7 +13495,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13017,7 +13507,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13030,7 +13520,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -13053,7 +13543,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13065,7 +13555,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13078,7 +13568,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -13127,7 +13617,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13139,7 +13629,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13152,7 +13642,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -13187,7 +13677,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13199,7 +13689,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13212,7 +13702,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -13241,7 +13731,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13253,7 +13743,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13266,7 +13756,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -13309,7 +13799,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13321,7 +13811,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13334,7 +13824,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -13368,7 +13858,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13380,7 +13870,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13393,7 +13883,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -13419,7 +13909,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13431,7 +13921,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13444,7 +13934,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -13472,7 +13962,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13484,7 +13974,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13497,7 +13987,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -13573,7 +14063,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13585,7 +14075,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13598,7 +14088,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -13646,7 +14136,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13658,7 +14148,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13671,7 +14161,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -13832,7 +14322,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13844,7 +14334,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13857,7 +14347,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -13885,7 +14375,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13897,7 +14387,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13910,7 +14400,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -13943,7 +14433,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13955,7 +14445,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13968,7 +14458,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -13987,7 +14477,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13999,7 +14489,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14012,7 +14502,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -14033,7 +14523,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14045,7 +14535,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14058,7 +14548,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -14092,7 +14582,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14104,7 +14594,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14117,7 +14607,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -14143,7 +14633,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14155,7 +14645,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14168,7 +14658,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -14186,7 +14676,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14198,7 +14688,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14211,7 +14701,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 type OutsideReply struct {
@@ -14229,7 +14719,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14241,7 +14731,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14254,7 +14744,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -14321,7 +14811,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14333,7 +14823,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14346,7 +14836,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -14408,7 +14898,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14420,7 +14910,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14433,7 +14923,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -14460,7 +14950,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14472,7 +14962,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14485,7 +14975,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -14511,7 +15001,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14523,7 +15013,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14536,7 +15026,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -14553,7 +15043,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14565,7 +15055,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14578,7 +15068,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -14624,7 +15114,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14636,7 +15126,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14649,7 +15139,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 type ShowNotify struct {
@@ -14660,7 +15150,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14672,7 +15162,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14685,7 +15175,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -14697,7 +15187,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14709,7 +15199,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14722,7 +15212,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 type NotifyState struct {
@@ -14740,7 +15230,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14752,7 +15242,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14765,7 +15255,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -14827,7 +15317,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14839,7 +15329,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14852,7 +15342,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -14881,7 +15371,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14893,7 +15383,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14906,7 +15396,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -14953,7 +15443,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14965,7 +15455,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14978,7 +15468,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -15040,7 +15530,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15052,7 +15542,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15065,7 +15555,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -15093,7 +15583,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15105,7 +15595,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15118,7 +15608,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -15152,7 +15642,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15164,7 +15654,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15177,7 +15667,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -15204,7 +15694,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15216,7 +15706,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15229,7 +15719,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -15256,7 +15746,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15268,7 +15758,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15281,7 +15771,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 type EraseUser struct {
@@ -15294,7 +15784,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15306,7 +15796,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15319,7 +15809,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *EraseUser) GetName() string {
@@ -15347,7 +15837,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15359,7 +15849,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15372,7 +15862,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -15405,7 +15895,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15417,7 +15907,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15430,7 +15920,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -15453,7 +15943,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15465,7 +15955,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15478,7 +15968,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -15526,7 +16016,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15538,7 +16028,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15551,7 +16041,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -15581,7 +16071,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15593,7 +16083,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15606,7 +16096,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -15662,7 +16152,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15674,7 +16164,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15687,7 +16177,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -15769,7 +16259,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15781,7 +16271,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15794,7 +16284,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -15815,7 +16305,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15827,7 +16317,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15840,7 +16330,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -15877,7 +16367,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15889,7 +16379,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15902,7 +16392,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -15950,7 +16440,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15962,7 +16452,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15975,7 +16465,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -16002,7 +16492,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16014,7 +16504,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16027,7 +16517,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -16057,7 +16547,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16069,7 +16559,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16082,7 +16572,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -16142,7 +16632,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16154,7 +16644,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16167,7 +16657,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -16266,7 +16756,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16278,7 +16768,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16291,7 +16781,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -16324,7 +16814,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16336,7 +16826,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16349,7 +16839,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -16368,7 +16858,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16380,7 +16870,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16393,7 +16883,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -16412,7 +16902,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16424,7 +16914,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16437,7 +16927,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -16464,7 +16954,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16476,7 +16966,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16489,7 +16979,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -16566,7 +17056,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16578,7 +17068,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16591,7 +17081,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -16623,7 +17113,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16635,7 +17125,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16648,7 +17138,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *Offboard) GetName() string {
@@ -16702,7 +17192,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16714,7 +17204,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16727,7 +17217,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -16762,7 +17252,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16774,7 +17264,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16787,7 +17277,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -16913,7 +17403,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16925,7 +17415,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16938,7 +17428,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *CreateBot) GetName() string {
@@ -16965,7 +17455,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16977,7 +17467,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16990,7 +17480,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -17018,7 +17508,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17030,7 +17520,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17043,7 +17533,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -17068,7 +17558,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17080,7 +17570,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17093,7 +17583,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 type ImportSiteReply struct {
@@ -17105,7 +17595,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17117,7 +17607,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17130,7 +17620,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -17150,7 +17640,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17162,7 +17652,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17175,7 +17665,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -17201,7 +17691,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17213,7 +17703,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17226,7 +17716,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -17245,7 +17735,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17257,7 +17747,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17270,7 +17760,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -17293,7 +17783,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17305,7 +17795,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17318,7 +17808,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -17478,7 +17968,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xf4\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xa8\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -17494,7 +17984,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
 	"\thas_token\x18\xa3\x02 \x01(\bR\bhasToken\x12\x1d\n" +
 	"\tunclaimed\x18\xa4\x02 \x01(\bR\tunclaimed\x12!\n" +
-	"\ftoken_holder\x18d \x01(\tR\vtokenHolder\"\x1d\n" +
+	"\ftoken_holder\x18d \x01(\tR\vtokenHolder\x12\x17\n" +
+	"\x06linked\x18\xa0\x01 \x01(\bR\x06linked\x12\x19\n" +
+	"\aremoved\x18\xa1\x01 \x01(\bR\aremoved\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -17573,7 +18065,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xd4$\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xfa'\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -17587,7 +18079,9 @@ const file_parley_proto_rawDesc = "" +
 	"\fnew_password\x18\n" +
 	" \x01(\tR\vnewPassword\x12\x16\n" +
 	"\x06anchor\x18\v \x01(\x04R\x06anchor\x12\x14\n" +
-	"\x05check\x18\f \x01(\x04R\x05check\x12+\n" +
+	"\x05check\x18\f \x01(\x04R\x05check\x12!\n" +
+	"\x03way\x18\x9a\x03 \x01(\x0e2\x0e.parley.v1.WayR\x03way\x12\x15\n" +
+	"\x05proof\x18\x9b\x03 \x01(\tR\x05proof\x12+\n" +
 	"\x06signup\x18\x10 \x01(\v2\x11.parley.v1.SignupH\x00R\x06signup\x12(\n" +
 	"\x05login\x18\x11 \x01(\v2\x10.parley.v1.LoginH\x00R\x05login\x12+\n" +
 	"\x06logout\x18\x12 \x01(\v2\x11.parley.v1.LogoutH\x00R\x06logout\x12+\n" +
@@ -17627,7 +18121,13 @@ const file_parley_proto_rawDesc = "" +
 	"\vend_devices\x18\x8d\x01 \x01(\v2\x15.parley.v1.EndDevicesH\x00R\n" +
 	"endDevices\x12<\n" +
 	"\fcreate_reset\x18\x8e\x01 \x01(\v2\x16.parley.v1.CreateResetH\x00R\vcreateReset\x123\n" +
-	"\tuse_reset\x18\x8f\x01 \x01(\v2\x13.parley.v1.UseResetH\x00R\buseReset\x12B\n" +
+	"\tuse_reset\x18\x8f\x01 \x01(\v2\x13.parley.v1.UseResetH\x00R\buseReset\x12-\n" +
+	"\asign_in\x18\x9c\x03 \x01(\v2\x11.parley.v1.SignInH\x00R\x06signIn\x12.\n" +
+	"\x05prove\x18\x9d\x03 \x01(\v2\x15.parley.v1.FreshProofH\x00R\x05prove\x12?\n" +
+	"\rlink_provider\x18\x9e\x03 \x01(\v2\x17.parley.v1.LinkProviderH\x00R\flinkProvider\x12,\n" +
+	"\x06unlink\x18\x9f\x03 \x01(\v2\x11.parley.v1.UnlinkH\x00R\x06unlink\x12B\n" +
+	"\x0eapprove_device\x18\xa0\x03 \x01(\v2\x18.parley.v1.ApproveDeviceH\x00R\rapproveDevice\x12X\n" +
+	"\x16create_single_password\x18\xa1\x03 \x01(\v2\x1f.parley.v1.CreateSinglePasswordH\x00R\x14createSinglePassword\x12B\n" +
 	"\rlist_accounts\x18\x90\x01 \x01(\v2\x1a.parley.v1.AccountsRequestH\x00R\flistAccounts\x12@\n" +
 	"\x0elist_all_rooms\x18\x91\x01 \x01(\v2\x17.parley.v1.ListAllRoomsH\x00R\flistAllRooms\x12B\n" +
 	"\rlist_settings\x18\x92\x01 \x01(\v2\x1a.parley.v1.SettingsRequestH\x00R\flistSettings\x12)\n" +
@@ -17686,7 +18186,21 @@ const file_parley_proto_rawDesc = "" +
 	"\boffboard\x18\xac\x02 \x01(\v2\x13.parley.v1.OffboardH\x00R\boffboard\x123\n" +
 	"\ttake_hook\x18\xad\x02 \x01(\v2\x13.parley.v1.TakeHookH\x00R\btakeHook\x12E\n" +
 	"\x0flist_belongings\x18\xae\x02 \x01(\v2\x19.parley.v1.ListBelongingsH\x00R\x0elistBelongingsB\x06\n" +
-	"\x04what\"J\n" +
+	"\x04what\"b\n" +
+	"\x06SignIn\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x1a\n" +
+	"\btakeover\x18\x03 \x01(\bR\btakeover\x12\x12\n" +
+	"\x04code\x18\x04 \x01(\fR\x04code\"\f\n" +
+	"\n" +
+	"FreshProof\"\x0e\n" +
+	"\fLinkProvider\"\x1c\n" +
+	"\x06Unlink\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
+	"\rApproveDevice\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\"*\n" +
+	"\x14CreateSinglePassword\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
@@ -18135,7 +18649,7 @@ const file_parley_proto_rawDesc = "" +
 	"\aauthors\x18\n" +
 	" \x03(\tR\aauthors\x12\x1a\n" +
 	"\bnamesake\x18\v \x01(\x03R\bnamesake\x12\x13\n" +
-	"\x04more\x18\xd2\x01 \x01(\bR\x04more\"\xcc\x01\n" +
+	"\x04more\x18\xd2\x01 \x01(\bR\x04more\"\xa5\x02\n" +
 	"\bIdentity\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -18145,7 +18659,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x06queued\x18\x06 \x01(\x04R\x06queued\x12\x14\n" +
 	"\x05admin\x18\a \x01(\bR\x05admin\x12\x15\n" +
 	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x11\n" +
-	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\"\x8f\x04\n" +
+	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x17\n" +
+	"\x06linked\x18\xa0\x01 \x01(\bR\x06linked\x12\x1c\n" +
+	"\tmust_link\x18\xa1\x01 \x01(\bR\bmustLink\x12 \n" +
+	"\vno_password\x18\xa2\x01 \x01(\bR\n" +
+	"noPassword\"\x8f\x04\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -18703,7 +19221,17 @@ const file_parley_proto_rawDesc = "" +
 	"\x14RAFT_KIND_SUCCESSORS\x10\b\x12\x18\n" +
 	"\x14RAFT_KIND_READ_INDEX\x10\t\x12\x1e\n" +
 	"\x1aRAFT_KIND_READ_INDEX_REPLY\x10\n" +
-	"*Q\n" +
+	"*\x96\x01\n" +
+	"\x03Way\x12\x10\n" +
+	"\fWAY_PASSWORD\x10\x00\x12\x10\n" +
+	"\fWAY_PROVIDER\x10\x01\x12\f\n" +
+	"\bWAY_CODE\x10\x02\x12\x15\n" +
+	"\x11WAY_RECOVERY_CODE\x10\x03\x12\x0f\n" +
+	"\vWAY_PASSKEY\x10\x04\x12\x10\n" +
+	"\fWAY_APPROVAL\x10\x05\x12\x0e\n" +
+	"\n" +
+	"WAY_RESCUE\x10\x06\x12\x13\n" +
+	"\x0fWAY_FRESH_PROOF\x10\a*Q\n" +
 	"\tPlacement\x12\x1a\n" +
 	"\x16PLACEMENT_CONVERSATION\x10\x00\x12\x14\n" +
 	"\x10PLACEMENT_THREAD\x10\x01\x12\x12\n" +
@@ -18834,539 +19362,553 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 211)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 217)
 var file_parley_proto_goTypes = []any{
-	(RaftKind)(0),               // 0: parley.v1.RaftKind
-	(Placement)(0),              // 1: parley.v1.Placement
-	(RoomOp)(0),                 // 2: parley.v1.RoomOp
-	(ConfigureOp)(0),            // 3: parley.v1.ConfigureOp
-	(RoomOption)(0),             // 4: parley.v1.RoomOption
-	(ListKind)(0),               // 5: parley.v1.ListKind
-	(Class)(0),                  // 6: parley.v1.Class
-	(EventKind)(0),              // 7: parley.v1.EventKind
-	(Why)(0),                    // 8: parley.v1.Why
-	(Role)(0),                   // 9: parley.v1.Role
-	(NotifyLevel)(0),            // 10: parley.v1.NotifyLevel
-	(PreviewKind)(0),            // 11: parley.v1.PreviewKind
-	(*MeetRequest)(nil),         // 12: parley.v1.MeetRequest
-	(*MeetReply)(nil),           // 13: parley.v1.MeetReply
-	(*PeerFrame)(nil),           // 14: parley.v1.PeerFrame
-	(*PageNote)(nil),            // 15: parley.v1.PageNote
-	(*PeerChallenge)(nil),       // 16: parley.v1.PeerChallenge
-	(*PeerHello)(nil),           // 17: parley.v1.PeerHello
-	(*Roster)(nil),              // 18: parley.v1.Roster
-	(*JoinRequest)(nil),         // 19: parley.v1.JoinRequest
-	(*JoinReply)(nil),           // 20: parley.v1.JoinReply
-	(*ChangeRequest)(nil),       // 21: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),        // 22: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),             // 23: parley.v1.PeerKey
-	(*PeerSeen)(nil),            // 24: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),         // 25: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),         // 26: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),     // 27: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),     // 28: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),       // 29: parley.v1.SettingsReply
-	(*Setting)(nil),             // 30: parley.v1.Setting
-	(*AccountsRequest)(nil),     // 31: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),       // 32: parley.v1.AccountsReply
-	(*Account)(nil),             // 33: parley.v1.Account
-	(*Missing)(nil),             // 34: parley.v1.Missing
-	(*Entries)(nil),             // 35: parley.v1.Entries
-	(*Digests)(nil),             // 36: parley.v1.Digests
-	(*VoterDigest)(nil),         // 37: parley.v1.VoterDigest
-	(*Refill)(nil),              // 38: parley.v1.Refill
-	(*RaftMessage)(nil),         // 39: parley.v1.RaftMessage
-	(*RaftMark)(nil),            // 40: parley.v1.RaftMark
-	(*Presence)(nil),            // 41: parley.v1.Presence
-	(*HeardItem)(nil),           // 42: parley.v1.HeardItem
-	(*Mark)(nil),                // 43: parley.v1.Mark
-	(*Chunk)(nil),               // 44: parley.v1.Chunk
-	(*ChunkAck)(nil),            // 45: parley.v1.ChunkAck
-	(*ClientFrame)(nil),         // 46: parley.v1.ClientFrame
-	(*Screen)(nil),              // 47: parley.v1.Screen
-	(*ClientHello)(nil),         // 48: parley.v1.ClientHello
-	(*Call)(nil),                // 49: parley.v1.Call
-	(*Signup)(nil),              // 50: parley.v1.Signup
-	(*Login)(nil),               // 51: parley.v1.Login
-	(*Logout)(nil),              // 52: parley.v1.Logout
-	(*Passwd)(nil),              // 53: parley.v1.Passwd
-	(*DeleteAccount)(nil),       // 54: parley.v1.DeleteAccount
-	(*Send)(nil),                // 55: parley.v1.Send
-	(*Void)(nil),                // 56: parley.v1.Void
-	(*List)(nil),                // 57: parley.v1.List
-	(*History)(nil),             // 58: parley.v1.History
-	(*Whoami)(nil),              // 59: parley.v1.Whoami
-	(*Set)(nil),                 // 60: parley.v1.Set
-	(*Search)(nil),              // 61: parley.v1.Search
-	(*Found)(nil),               // 62: parley.v1.Found
-	(*Hit)(nil),                 // 63: parley.v1.Hit
-	(*Block)(nil),               // 64: parley.v1.Block
-	(*Unblock)(nil),             // 65: parley.v1.Unblock
-	(*ListBlocked)(nil),         // 66: parley.v1.ListBlocked
-	(*CreateInvite)(nil),        // 67: parley.v1.CreateInvite
-	(*SetRole)(nil),             // 68: parley.v1.SetRole
-	(*Suspend)(nil),             // 69: parley.v1.Suspend
-	(*Resume)(nil),              // 70: parley.v1.Resume
-	(*ResetPassword)(nil),       // 71: parley.v1.ResetPassword
-	(*CleanRooms)(nil),          // 72: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),          // 73: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),        // 74: parley.v1.RevokeInvite
-	(*ListInvites)(nil),         // 75: parley.v1.ListInvites
-	(*InviteList)(nil),          // 76: parley.v1.InviteList
-	(*OpenInvite)(nil),          // 77: parley.v1.OpenInvite
-	(*ListDevices)(nil),         // 78: parley.v1.ListDevices
-	(*DeviceList)(nil),          // 79: parley.v1.DeviceList
-	(*Device)(nil),              // 80: parley.v1.Device
-	(*EndDevices)(nil),          // 81: parley.v1.EndDevices
-	(*CreateReset)(nil),         // 82: parley.v1.CreateReset
-	(*UseReset)(nil),            // 83: parley.v1.UseReset
-	(*ListAllRooms)(nil),        // 84: parley.v1.ListAllRooms
-	(*RoomList)(nil),            // 85: parley.v1.RoomList
-	(*RoomOverview)(nil),        // 86: parley.v1.RoomOverview
-	(*Where)(nil),               // 87: parley.v1.Where
-	(*ChangeRoom)(nil),          // 88: parley.v1.ChangeRoom
-	(*Edit)(nil),                // 89: parley.v1.Edit
-	(*Unsend)(nil),              // 90: parley.v1.Unsend
-	(*MarkRead)(nil),            // 91: parley.v1.MarkRead
-	(*ListConversations)(nil),   // 92: parley.v1.ListConversations
-	(*ListRooms)(nil),           // 93: parley.v1.ListRooms
-	(*ListMembers)(nil),         // 94: parley.v1.ListMembers
-	(*Summary)(nil),             // 95: parley.v1.Summary
-	(*RoomMember)(nil),          // 96: parley.v1.RoomMember
-	(*Listing)(nil),             // 97: parley.v1.Listing
-	(*React)(nil),               // 98: parley.v1.React
-	(*Pin)(nil),                 // 99: parley.v1.Pin
-	(*Follow)(nil),              // 100: parley.v1.Follow
-	(*MarkThread)(nil),          // 101: parley.v1.MarkThread
-	(*SetProfile)(nil),          // 102: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),       // 103: parley.v1.ConfigureRoom
-	(*SetRoomOption)(nil),       // 104: parley.v1.SetRoomOption
-	(*SetChoice)(nil),           // 105: parley.v1.SetChoice
-	(*ListChoices)(nil),         // 106: parley.v1.ListChoices
-	(*ChoiceList)(nil),          // 107: parley.v1.ChoiceList
-	(*Choice)(nil),              // 108: parley.v1.Choice
-	(*ListMessages)(nil),        // 109: parley.v1.ListMessages
-	(*ListPeople)(nil),          // 110: parley.v1.ListPeople
-	(*People)(nil),              // 111: parley.v1.People
-	(*Person)(nil),              // 112: parley.v1.Person
-	(*Typing)(nil),              // 113: parley.v1.Typing
-	(*Typist)(nil),              // 114: parley.v1.Typist
-	(*Activity)(nil),            // 115: parley.v1.Activity
-	(*Reaction)(nil),            // 116: parley.v1.Reaction
-	(*ActivityChange)(nil),      // 117: parley.v1.ActivityChange
-	(*Attach)(nil),              // 118: parley.v1.Attach
-	(*Ack)(nil),                 // 119: parley.v1.Ack
-	(*Detach)(nil),              // 120: parley.v1.Detach
-	(*ServerFrame)(nil),         // 121: parley.v1.ServerFrame
-	(*ServerHello)(nil),         // 122: parley.v1.ServerHello
-	(*Ancestor)(nil),            // 123: parley.v1.Ancestor
-	(*Member)(nil),              // 124: parley.v1.Member
-	(*Policy)(nil),              // 125: parley.v1.Policy
-	(*Reply)(nil),               // 126: parley.v1.Reply
-	(*Result)(nil),              // 127: parley.v1.Result
-	(*Page)(nil),                // 128: parley.v1.Page
-	(*Thread)(nil),              // 129: parley.v1.Thread
-	(*Identity)(nil),            // 130: parley.v1.Identity
-	(*Message)(nil),             // 131: parley.v1.Message
-	(*Event)(nil),               // 132: parley.v1.Event
-	(*Attached)(nil),            // 133: parley.v1.Attached
-	(*Push)(nil),                // 134: parley.v1.Push
-	(*Closing)(nil),             // 135: parley.v1.Closing
-	(*StatusRequest)(nil),       // 136: parley.v1.StatusRequest
-	(*StatusReply)(nil),         // 137: parley.v1.StatusReply
-	(*DomainStatus)(nil),        // 138: parley.v1.DomainStatus
-	(*OldName)(nil),             // 139: parley.v1.OldName
-	(*RevokeDomainRequest)(nil), // 140: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),   // 141: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),           // 142: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),   // 143: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),      // 144: parley.v1.RollbackReport
-	(*MemberStatus)(nil),        // 145: parley.v1.MemberStatus
-	(*BackupStatus)(nil),        // 146: parley.v1.BackupStatus
-	(*BackupRequest)(nil),       // 147: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),      // 148: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),        // 149: parley.v1.UpgradeReply
-	(*BackupPart)(nil),          // 150: parley.v1.BackupPart
-	(*BackupHead)(nil),          // 151: parley.v1.BackupHead
-	(*File)(nil),                // 152: parley.v1.File
-	(*DropFile)(nil),            // 153: parley.v1.DropFile
-	(*SetPhoto)(nil),            // 154: parley.v1.SetPhoto
-	(*UploadHead)(nil),          // 155: parley.v1.UploadHead
-	(*UploadPart)(nil),          // 156: parley.v1.UploadPart
-	(*UploadReply)(nil),         // 157: parley.v1.UploadReply
-	(*DownloadRequest)(nil),     // 158: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),        // 159: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),    // 160: parley.v1.FetchFileRequest
-	(*FilePart)(nil),            // 161: parley.v1.FilePart
-	(*FileReport)(nil),          // 162: parley.v1.FileReport
-	(*FileCount)(nil),           // 163: parley.v1.FileCount
-	(*FileStatus)(nil),          // 164: parley.v1.FileStatus
-	(*FileSurvey)(nil),          // 165: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),        // 166: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),  // 167: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),   // 168: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),         // 169: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),    // 170: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),      // 171: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),      // 172: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),        // 173: parley.v1.OutsideReply
-	(*NotifySettings)(nil),      // 174: parley.v1.NotifySettings
-	(*SetNotify)(nil),           // 175: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),      // 176: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),          // 177: parley.v1.AskPushKey
-	(*Subscribe)(nil),           // 178: parley.v1.Subscribe
-	(*Unsubscribe)(nil),         // 179: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),          // 180: parley.v1.ShowNotify
-	(*TryNotify)(nil),           // 181: parley.v1.TryNotify
-	(*NotifyState)(nil),         // 182: parley.v1.NotifyState
-	(*ConversationLevel)(nil),   // 183: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),       // 184: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),   // 185: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),       // 186: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),       // 187: parley.v1.ReportMessage
-	(*DismissReport)(nil),       // 188: parley.v1.DismissReport
-	(*DeleteRoom)(nil),          // 189: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),        // 190: parley.v1.EraseAccount
-	(*EraseUser)(nil),           // 191: parley.v1.EraseUser
-	(*SetRetention)(nil),        // 192: parley.v1.SetRetention
-	(*ListErased)(nil),          // 193: parley.v1.ListErased
-	(*ErasedList)(nil),          // 194: parley.v1.ErasedList
-	(*ErasedSpan)(nil),          // 195: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),      // 196: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),      // 197: parley.v1.ErasurePreview
-	(*ListReports)(nil),         // 198: parley.v1.ListReports
-	(*ReportList)(nil),          // 199: parley.v1.ReportList
-	(*Report)(nil),              // 200: parley.v1.Report
-	(*ListActions)(nil),         // 201: parley.v1.ListActions
-	(*ActionList)(nil),          // 202: parley.v1.ActionList
-	(*Action)(nil),              // 203: parley.v1.Action
-	(*ErasureStatus)(nil),       // 204: parley.v1.ErasureStatus
-	(*CreateHook)(nil),          // 205: parley.v1.CreateHook
-	(*RevokeHook)(nil),          // 206: parley.v1.RevokeHook
-	(*ListHooks)(nil),           // 207: parley.v1.ListHooks
-	(*HookList)(nil),            // 208: parley.v1.HookList
-	(*Hook)(nil),                // 209: parley.v1.Hook
-	(*TakeHook)(nil),            // 210: parley.v1.TakeHook
-	(*Offboard)(nil),            // 211: parley.v1.Offboard
-	(*ListBelongings)(nil),      // 212: parley.v1.ListBelongings
-	(*Belongings)(nil),          // 213: parley.v1.Belongings
-	(*CreateBot)(nil),           // 214: parley.v1.CreateBot
-	(*SetBotToken)(nil),         // 215: parley.v1.SetBotToken
-	(*Relay)(nil),               // 216: parley.v1.Relay
-	(*ImportSiteRequest)(nil),   // 217: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),     // 218: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil), // 219: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),   // 220: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),         // 221: parley.v1.ImportBatch
-	(*PostCounts)(nil),          // 222: parley.v1.PostCounts
+	(RaftKind)(0),                // 0: parley.v1.RaftKind
+	(Way)(0),                     // 1: parley.v1.Way
+	(Placement)(0),               // 2: parley.v1.Placement
+	(RoomOp)(0),                  // 3: parley.v1.RoomOp
+	(ConfigureOp)(0),             // 4: parley.v1.ConfigureOp
+	(RoomOption)(0),              // 5: parley.v1.RoomOption
+	(ListKind)(0),                // 6: parley.v1.ListKind
+	(Class)(0),                   // 7: parley.v1.Class
+	(EventKind)(0),               // 8: parley.v1.EventKind
+	(Why)(0),                     // 9: parley.v1.Why
+	(Role)(0),                    // 10: parley.v1.Role
+	(NotifyLevel)(0),             // 11: parley.v1.NotifyLevel
+	(PreviewKind)(0),             // 12: parley.v1.PreviewKind
+	(*MeetRequest)(nil),          // 13: parley.v1.MeetRequest
+	(*MeetReply)(nil),            // 14: parley.v1.MeetReply
+	(*PeerFrame)(nil),            // 15: parley.v1.PeerFrame
+	(*PageNote)(nil),             // 16: parley.v1.PageNote
+	(*PeerChallenge)(nil),        // 17: parley.v1.PeerChallenge
+	(*PeerHello)(nil),            // 18: parley.v1.PeerHello
+	(*Roster)(nil),               // 19: parley.v1.Roster
+	(*JoinRequest)(nil),          // 20: parley.v1.JoinRequest
+	(*JoinReply)(nil),            // 21: parley.v1.JoinReply
+	(*ChangeRequest)(nil),        // 22: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),         // 23: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),              // 24: parley.v1.PeerKey
+	(*PeerSeen)(nil),             // 25: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),          // 26: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),          // 27: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),      // 28: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),      // 29: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),        // 30: parley.v1.SettingsReply
+	(*Setting)(nil),              // 31: parley.v1.Setting
+	(*AccountsRequest)(nil),      // 32: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),        // 33: parley.v1.AccountsReply
+	(*Account)(nil),              // 34: parley.v1.Account
+	(*Missing)(nil),              // 35: parley.v1.Missing
+	(*Entries)(nil),              // 36: parley.v1.Entries
+	(*Digests)(nil),              // 37: parley.v1.Digests
+	(*VoterDigest)(nil),          // 38: parley.v1.VoterDigest
+	(*Refill)(nil),               // 39: parley.v1.Refill
+	(*RaftMessage)(nil),          // 40: parley.v1.RaftMessage
+	(*RaftMark)(nil),             // 41: parley.v1.RaftMark
+	(*Presence)(nil),             // 42: parley.v1.Presence
+	(*HeardItem)(nil),            // 43: parley.v1.HeardItem
+	(*Mark)(nil),                 // 44: parley.v1.Mark
+	(*Chunk)(nil),                // 45: parley.v1.Chunk
+	(*ChunkAck)(nil),             // 46: parley.v1.ChunkAck
+	(*ClientFrame)(nil),          // 47: parley.v1.ClientFrame
+	(*Screen)(nil),               // 48: parley.v1.Screen
+	(*ClientHello)(nil),          // 49: parley.v1.ClientHello
+	(*Call)(nil),                 // 50: parley.v1.Call
+	(*SignIn)(nil),               // 51: parley.v1.SignIn
+	(*FreshProof)(nil),           // 52: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 53: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 54: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 55: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 56: parley.v1.CreateSinglePassword
+	(*Signup)(nil),               // 57: parley.v1.Signup
+	(*Login)(nil),                // 58: parley.v1.Login
+	(*Logout)(nil),               // 59: parley.v1.Logout
+	(*Passwd)(nil),               // 60: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 61: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 62: parley.v1.Send
+	(*Void)(nil),                 // 63: parley.v1.Void
+	(*List)(nil),                 // 64: parley.v1.List
+	(*History)(nil),              // 65: parley.v1.History
+	(*Whoami)(nil),               // 66: parley.v1.Whoami
+	(*Set)(nil),                  // 67: parley.v1.Set
+	(*Search)(nil),               // 68: parley.v1.Search
+	(*Found)(nil),                // 69: parley.v1.Found
+	(*Hit)(nil),                  // 70: parley.v1.Hit
+	(*Block)(nil),                // 71: parley.v1.Block
+	(*Unblock)(nil),              // 72: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 73: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 74: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 75: parley.v1.SetRole
+	(*Suspend)(nil),              // 76: parley.v1.Suspend
+	(*Resume)(nil),               // 77: parley.v1.Resume
+	(*ResetPassword)(nil),        // 78: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 79: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 80: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 81: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 82: parley.v1.ListInvites
+	(*InviteList)(nil),           // 83: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 84: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 85: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 86: parley.v1.DeviceList
+	(*Device)(nil),               // 87: parley.v1.Device
+	(*EndDevices)(nil),           // 88: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 89: parley.v1.CreateReset
+	(*UseReset)(nil),             // 90: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 91: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 92: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 93: parley.v1.RoomOverview
+	(*Where)(nil),                // 94: parley.v1.Where
+	(*ChangeRoom)(nil),           // 95: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 96: parley.v1.Edit
+	(*Unsend)(nil),               // 97: parley.v1.Unsend
+	(*MarkRead)(nil),             // 98: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 99: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 100: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 101: parley.v1.ListMembers
+	(*Summary)(nil),              // 102: parley.v1.Summary
+	(*RoomMember)(nil),           // 103: parley.v1.RoomMember
+	(*Listing)(nil),              // 104: parley.v1.Listing
+	(*React)(nil),                // 105: parley.v1.React
+	(*Pin)(nil),                  // 106: parley.v1.Pin
+	(*Follow)(nil),               // 107: parley.v1.Follow
+	(*MarkThread)(nil),           // 108: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 109: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 110: parley.v1.ConfigureRoom
+	(*SetRoomOption)(nil),        // 111: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 112: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 113: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 114: parley.v1.ChoiceList
+	(*Choice)(nil),               // 115: parley.v1.Choice
+	(*ListMessages)(nil),         // 116: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 117: parley.v1.ListPeople
+	(*People)(nil),               // 118: parley.v1.People
+	(*Person)(nil),               // 119: parley.v1.Person
+	(*Typing)(nil),               // 120: parley.v1.Typing
+	(*Typist)(nil),               // 121: parley.v1.Typist
+	(*Activity)(nil),             // 122: parley.v1.Activity
+	(*Reaction)(nil),             // 123: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 124: parley.v1.ActivityChange
+	(*Attach)(nil),               // 125: parley.v1.Attach
+	(*Ack)(nil),                  // 126: parley.v1.Ack
+	(*Detach)(nil),               // 127: parley.v1.Detach
+	(*ServerFrame)(nil),          // 128: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 129: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 130: parley.v1.Ancestor
+	(*Member)(nil),               // 131: parley.v1.Member
+	(*Policy)(nil),               // 132: parley.v1.Policy
+	(*Reply)(nil),                // 133: parley.v1.Reply
+	(*Result)(nil),               // 134: parley.v1.Result
+	(*Page)(nil),                 // 135: parley.v1.Page
+	(*Thread)(nil),               // 136: parley.v1.Thread
+	(*Identity)(nil),             // 137: parley.v1.Identity
+	(*Message)(nil),              // 138: parley.v1.Message
+	(*Event)(nil),                // 139: parley.v1.Event
+	(*Attached)(nil),             // 140: parley.v1.Attached
+	(*Push)(nil),                 // 141: parley.v1.Push
+	(*Closing)(nil),              // 142: parley.v1.Closing
+	(*StatusRequest)(nil),        // 143: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 144: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 145: parley.v1.DomainStatus
+	(*OldName)(nil),              // 146: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 147: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 148: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 149: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 150: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 151: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 152: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 153: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 154: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 155: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 156: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 157: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 158: parley.v1.BackupHead
+	(*File)(nil),                 // 159: parley.v1.File
+	(*DropFile)(nil),             // 160: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 161: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 162: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 163: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 164: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 165: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 166: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 167: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 168: parley.v1.FilePart
+	(*FileReport)(nil),           // 169: parley.v1.FileReport
+	(*FileCount)(nil),            // 170: parley.v1.FileCount
+	(*FileStatus)(nil),           // 171: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 172: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 173: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 174: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 175: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 176: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 177: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 178: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 179: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 180: parley.v1.OutsideReply
+	(*NotifySettings)(nil),       // 181: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 182: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 183: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 184: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 185: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 186: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 187: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 188: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 189: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 190: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 191: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 192: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 193: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 194: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 195: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 196: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 197: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 198: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 199: parley.v1.SetRetention
+	(*ListErased)(nil),           // 200: parley.v1.ListErased
+	(*ErasedList)(nil),           // 201: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 202: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 203: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 204: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 205: parley.v1.ListReports
+	(*ReportList)(nil),           // 206: parley.v1.ReportList
+	(*Report)(nil),               // 207: parley.v1.Report
+	(*ListActions)(nil),          // 208: parley.v1.ListActions
+	(*ActionList)(nil),           // 209: parley.v1.ActionList
+	(*Action)(nil),               // 210: parley.v1.Action
+	(*ErasureStatus)(nil),        // 211: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 212: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 213: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 214: parley.v1.ListHooks
+	(*HookList)(nil),             // 215: parley.v1.HookList
+	(*Hook)(nil),                 // 216: parley.v1.Hook
+	(*TakeHook)(nil),             // 217: parley.v1.TakeHook
+	(*Offboard)(nil),             // 218: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 219: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 220: parley.v1.Belongings
+	(*CreateBot)(nil),            // 221: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 222: parley.v1.SetBotToken
+	(*Relay)(nil),                // 223: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 224: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 225: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 226: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 227: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 228: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 229: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
-	16,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	17,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	25,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	26,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	15,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	24,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	23,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	18,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	18,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
-	6,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	24,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	23,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	18,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	39,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	41,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	44,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	45,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	36,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	38,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	34,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	35,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	27,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	21,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	22,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	114, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	162, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	216, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	30,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	33,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	37,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	18,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	26,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	27,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	16,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	25,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	24,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	19,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	19,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	7,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	25,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	24,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	19,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	40,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	42,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	45,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	46,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	37,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	39,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	35,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	36,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	28,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	22,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	121, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	169, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	223, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	38,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 30: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	42,  // 31: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	43,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	40,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	40,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	48,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	49,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	118, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	119, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	120, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	47,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	50,  // 41: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	51,  // 42: parley.v1.Call.login:type_name -> parley.v1.Login
-	52,  // 43: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	53,  // 44: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	54,  // 45: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	55,  // 46: parley.v1.Call.send:type_name -> parley.v1.Send
-	56,  // 47: parley.v1.Call.void:type_name -> parley.v1.Void
-	64,  // 48: parley.v1.Call.block:type_name -> parley.v1.Block
-	65,  // 49: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	67,  // 50: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	68,  // 51: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	69,  // 52: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	70,  // 53: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	71,  // 54: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	88,  // 55: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	89,  // 56: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	90,  // 57: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	91,  // 58: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	92,  // 59: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	93,  // 60: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	94,  // 61: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	72,  // 62: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	73,  // 63: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	57,  // 64: parley.v1.Call.list:type_name -> parley.v1.List
-	58,  // 65: parley.v1.Call.history:type_name -> parley.v1.History
-	59,  // 66: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	66,  // 67: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	60,  // 68: parley.v1.Call.set:type_name -> parley.v1.Set
-	61,  // 69: parley.v1.Call.search:type_name -> parley.v1.Search
-	74,  // 70: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	75,  // 71: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	78,  // 72: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	81,  // 73: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	82,  // 74: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	83,  // 75: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	31,  // 76: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	84,  // 77: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	28,  // 78: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	98,  // 79: parley.v1.Call.react:type_name -> parley.v1.React
-	99,  // 80: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	100, // 81: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	101, // 82: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	102, // 83: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	103, // 84: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	109, // 85: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	110, // 86: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	113, // 87: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	104, // 88: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	105, // 89: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	106, // 90: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	153, // 91: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	154, // 92: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	175, // 93: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	176, // 94: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	177, // 95: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	178, // 96: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	179, // 97: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	180, // 98: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	181, // 99: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	186, // 100: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	187, // 101: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	188, // 102: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	189, // 103: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	191, // 104: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	192, // 105: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	193, // 106: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	196, // 107: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	198, // 108: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	201, // 109: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	190, // 110: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	205, // 111: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	206, // 112: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	207, // 113: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	214, // 114: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	215, // 115: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	211, // 116: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	210, // 117: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	212, // 118: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	1,   // 119: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	63,  // 120: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	131, // 121: parley.v1.Hit.message:type_name -> parley.v1.Message
-	77,  // 122: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	80,  // 123: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	86,  // 124: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	2,   // 125: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	87,  // 126: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	87,  // 127: parley.v1.Edit.in:type_name -> parley.v1.Where
-	87,  // 128: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	87,  // 129: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	87,  // 130: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	87,  // 131: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	95,  // 132: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	96,  // 133: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	87,  // 134: parley.v1.React.in:type_name -> parley.v1.Where
-	87,  // 135: parley.v1.Pin.in:type_name -> parley.v1.Where
-	87,  // 136: parley.v1.Follow.in:type_name -> parley.v1.Where
-	87,  // 137: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	3,   // 138: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	87,  // 139: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	87,  // 140: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	4,   // 141: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	108, // 142: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	5,   // 143: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	87,  // 144: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	112, // 145: parley.v1.People.list:type_name -> parley.v1.Person
-	87,  // 146: parley.v1.Typing.in:type_name -> parley.v1.Where
-	116, // 147: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	115, // 148: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	43,  // 149: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	122, // 150: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	133, // 151: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	134, // 152: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	126, // 153: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	135, // 154: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	124, // 155: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	125, // 156: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	123, // 157: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	6,   // 158: parley.v1.Reply.class:type_name -> parley.v1.Class
-	127, // 159: parley.v1.Reply.result:type_name -> parley.v1.Result
-	128, // 160: parley.v1.Reply.page:type_name -> parley.v1.Page
-	129, // 161: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	130, // 162: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	62,  // 163: parley.v1.Reply.found:type_name -> parley.v1.Found
-	97,  // 164: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	76,  // 165: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	79,  // 166: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	32,  // 167: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	85,  // 168: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	29,  // 169: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	107, // 170: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	111, // 171: parley.v1.Reply.people:type_name -> parley.v1.People
-	182, // 172: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	194, // 173: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	197, // 174: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	199, // 175: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	202, // 176: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	208, // 177: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	213, // 178: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	131, // 179: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	1,   // 180: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	115, // 181: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	152, // 182: parley.v1.Message.files:type_name -> parley.v1.File
-	7,   // 183: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	132, // 184: parley.v1.Push.event:type_name -> parley.v1.Event
-	131, // 185: parley.v1.Push.message:type_name -> parley.v1.Message
-	95,  // 186: parley.v1.Push.read:type_name -> parley.v1.Summary
-	117, // 187: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	114, // 188: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	8,   // 189: parley.v1.Closing.why:type_name -> parley.v1.Why
-	9,   // 190: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	145, // 191: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	125, // 192: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	146, // 193: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	144, // 194: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	138, // 195: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	143, // 196: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	164, // 197: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	184, // 198: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	204, // 199: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	222, // 200: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	142, // 201: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	139, // 202: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	151, // 203: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	40,  // 204: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	155, // 205: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	126, // 206: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	152, // 207: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	126, // 208: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	152, // 209: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	163, // 210: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	163, // 211: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	163, // 212: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	163, // 213: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	163, // 214: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	163, // 215: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	163, // 216: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	166, // 217: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	152, // 218: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	174, // 219: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	87,  // 220: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	10,  // 221: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	174, // 222: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	183, // 223: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	10,  // 224: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	185, // 225: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	87,  // 226: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	87,  // 227: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	87,  // 228: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	195, // 229: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	11,  // 230: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	163, // 231: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	200, // 232: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	63,  // 233: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	203, // 234: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	87,  // 235: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	87,  // 236: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	209, // 237: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	86,  // 238: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	209, // 239: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	77,  // 240: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	80,  // 241: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	14,  // 242: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	19,  // 243: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	160, // 244: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	12,  // 245: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	46,  // 246: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	136, // 247: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	156, // 248: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	158, // 249: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	147, // 250: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	28,  // 251: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	31,  // 252: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	75,  // 253: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	78,  // 254: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	212, // 255: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	84,  // 256: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	148, // 257: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	27,  // 258: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	21,  // 259: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	167, // 260: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	168, // 261: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	170, // 262: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	172, // 263: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	140, // 264: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	196, // 265: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	217, // 266: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	221, // 267: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	219, // 268: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	156, // 269: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	158, // 270: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	14,  // 271: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	20,  // 272: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	161, // 273: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	13,  // 274: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	121, // 275: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	137, // 276: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	157, // 277: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	159, // 278: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	150, // 279: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	29,  // 280: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	32,  // 281: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	76,  // 282: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	126, // 283: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	126, // 284: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	85,  // 285: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	149, // 286: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	126, // 287: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	18,  // 288: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	165, // 289: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	169, // 290: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	171, // 291: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	173, // 292: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	141, // 293: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	126, // 294: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	218, // 295: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	126, // 296: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	220, // 297: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	157, // 298: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	159, // 299: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	271, // [271:300] is the sub-list for method output_type
-	242, // [242:271] is the sub-list for method input_type
-	242, // [242:242] is the sub-list for extension type_name
-	242, // [242:242] is the sub-list for extension extendee
-	0,   // [0:242] is the sub-list for field type_name
+	43,  // 31: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	44,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	41,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	41,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	49,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	50,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	125, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	126, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	127, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	48,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	1,   // 41: parley.v1.Call.way:type_name -> parley.v1.Way
+	57,  // 42: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	58,  // 43: parley.v1.Call.login:type_name -> parley.v1.Login
+	59,  // 44: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	60,  // 45: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	61,  // 46: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	62,  // 47: parley.v1.Call.send:type_name -> parley.v1.Send
+	63,  // 48: parley.v1.Call.void:type_name -> parley.v1.Void
+	71,  // 49: parley.v1.Call.block:type_name -> parley.v1.Block
+	72,  // 50: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	74,  // 51: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	75,  // 52: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	76,  // 53: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	77,  // 54: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	78,  // 55: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	95,  // 56: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	96,  // 57: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	97,  // 58: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	98,  // 59: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	99,  // 60: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	100, // 61: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	101, // 62: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	79,  // 63: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	80,  // 64: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	64,  // 65: parley.v1.Call.list:type_name -> parley.v1.List
+	65,  // 66: parley.v1.Call.history:type_name -> parley.v1.History
+	66,  // 67: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	73,  // 68: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	67,  // 69: parley.v1.Call.set:type_name -> parley.v1.Set
+	68,  // 70: parley.v1.Call.search:type_name -> parley.v1.Search
+	81,  // 71: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	82,  // 72: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	85,  // 73: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	88,  // 74: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	89,  // 75: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	90,  // 76: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	51,  // 77: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	52,  // 78: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	53,  // 79: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	54,  // 80: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	55,  // 81: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	56,  // 82: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	32,  // 83: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	91,  // 84: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	29,  // 85: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	105, // 86: parley.v1.Call.react:type_name -> parley.v1.React
+	106, // 87: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	107, // 88: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	108, // 89: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	109, // 90: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	110, // 91: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	116, // 92: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	117, // 93: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	120, // 94: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	111, // 95: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	112, // 96: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	113, // 97: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	160, // 98: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	161, // 99: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	182, // 100: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	183, // 101: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	184, // 102: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	185, // 103: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	186, // 104: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	187, // 105: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	188, // 106: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	193, // 107: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	194, // 108: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	195, // 109: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	196, // 110: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	198, // 111: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	199, // 112: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	200, // 113: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	203, // 114: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	205, // 115: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	208, // 116: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	197, // 117: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	212, // 118: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	213, // 119: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	214, // 120: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	221, // 121: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	222, // 122: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	218, // 123: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	217, // 124: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	219, // 125: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	2,   // 126: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	70,  // 127: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	138, // 128: parley.v1.Hit.message:type_name -> parley.v1.Message
+	84,  // 129: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	87,  // 130: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	93,  // 131: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 132: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	94,  // 133: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	94,  // 134: parley.v1.Edit.in:type_name -> parley.v1.Where
+	94,  // 135: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	94,  // 136: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	94,  // 137: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	94,  // 138: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	102, // 139: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	103, // 140: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	94,  // 141: parley.v1.React.in:type_name -> parley.v1.Where
+	94,  // 142: parley.v1.Pin.in:type_name -> parley.v1.Where
+	94,  // 143: parley.v1.Follow.in:type_name -> parley.v1.Where
+	94,  // 144: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 145: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	94,  // 146: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	94,  // 147: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 148: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	115, // 149: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	6,   // 150: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	94,  // 151: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	119, // 152: parley.v1.People.list:type_name -> parley.v1.Person
+	94,  // 153: parley.v1.Typing.in:type_name -> parley.v1.Where
+	123, // 154: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	122, // 155: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	44,  // 156: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	129, // 157: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	140, // 158: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	141, // 159: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	133, // 160: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	142, // 161: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	131, // 162: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	132, // 163: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	130, // 164: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	7,   // 165: parley.v1.Reply.class:type_name -> parley.v1.Class
+	134, // 166: parley.v1.Reply.result:type_name -> parley.v1.Result
+	135, // 167: parley.v1.Reply.page:type_name -> parley.v1.Page
+	136, // 168: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	137, // 169: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	69,  // 170: parley.v1.Reply.found:type_name -> parley.v1.Found
+	104, // 171: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	83,  // 172: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	86,  // 173: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	33,  // 174: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	92,  // 175: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	30,  // 176: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	114, // 177: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	118, // 178: parley.v1.Reply.people:type_name -> parley.v1.People
+	189, // 179: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	201, // 180: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	204, // 181: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	206, // 182: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	209, // 183: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	215, // 184: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	220, // 185: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	138, // 186: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 187: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	122, // 188: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	159, // 189: parley.v1.Message.files:type_name -> parley.v1.File
+	8,   // 190: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	139, // 191: parley.v1.Push.event:type_name -> parley.v1.Event
+	138, // 192: parley.v1.Push.message:type_name -> parley.v1.Message
+	102, // 193: parley.v1.Push.read:type_name -> parley.v1.Summary
+	124, // 194: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	121, // 195: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	9,   // 196: parley.v1.Closing.why:type_name -> parley.v1.Why
+	10,  // 197: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	152, // 198: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	132, // 199: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	153, // 200: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	151, // 201: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	145, // 202: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	150, // 203: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	171, // 204: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	191, // 205: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	211, // 206: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	229, // 207: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	149, // 208: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	146, // 209: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	158, // 210: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	41,  // 211: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	162, // 212: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	133, // 213: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	159, // 214: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	133, // 215: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	159, // 216: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	170, // 217: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	170, // 218: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	170, // 219: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	170, // 220: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	170, // 221: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	170, // 222: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	170, // 223: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	173, // 224: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	159, // 225: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	181, // 226: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	94,  // 227: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	11,  // 228: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	181, // 229: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	190, // 230: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	11,  // 231: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	192, // 232: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	94,  // 233: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	94,  // 234: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	94,  // 235: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	202, // 236: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	12,  // 237: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	170, // 238: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	207, // 239: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	70,  // 240: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	210, // 241: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	94,  // 242: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	94,  // 243: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	216, // 244: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	93,  // 245: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	216, // 246: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	84,  // 247: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	87,  // 248: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	15,  // 249: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	20,  // 250: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	167, // 251: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	13,  // 252: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	47,  // 253: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	143, // 254: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	163, // 255: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	165, // 256: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	154, // 257: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	29,  // 258: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	32,  // 259: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	82,  // 260: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	85,  // 261: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	219, // 262: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	91,  // 263: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	155, // 264: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	28,  // 265: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	22,  // 266: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	174, // 267: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	175, // 268: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	177, // 269: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	179, // 270: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	147, // 271: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	203, // 272: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	224, // 273: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	228, // 274: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	226, // 275: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	163, // 276: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	165, // 277: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	15,  // 278: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	21,  // 279: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	168, // 280: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	14,  // 281: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	128, // 282: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	144, // 283: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	164, // 284: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	166, // 285: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	157, // 286: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	30,  // 287: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	33,  // 288: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	83,  // 289: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	133, // 290: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	133, // 291: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	92,  // 292: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	156, // 293: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	133, // 294: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	19,  // 295: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	172, // 296: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	176, // 297: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	178, // 298: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	180, // 299: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	148, // 300: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	133, // 301: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	225, // 302: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	133, // 303: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	227, // 304: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	164, // 305: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	166, // 306: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	278, // [278:307] is the sub-list for method output_type
+	249, // [249:278] is the sub-list for method input_type
+	249, // [249:249] is the sub-list for extension type_name
+	249, // [249:249] is the sub-list for extension extendee
+	0,   // [0:249] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -19427,6 +19969,12 @@ func file_parley_proto_init() {
 		(*Call_EndDevices)(nil),
 		(*Call_CreateReset)(nil),
 		(*Call_UseReset)(nil),
+		(*Call_SignIn)(nil),
+		(*Call_Prove)(nil),
+		(*Call_LinkProvider)(nil),
+		(*Call_Unlink)(nil),
+		(*Call_ApproveDevice)(nil),
+		(*Call_CreateSinglePassword)(nil),
 		(*Call_ListAccounts)(nil),
 		(*Call_ListAllRooms)(nil),
 		(*Call_ListSettings)(nil),
@@ -19476,8 +20024,8 @@ func file_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      12,
-			NumMessages:   211,
+			NumEnums:      13,
+			NumMessages:   217,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -45,6 +45,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	}
 	if id := r.Identity; id != nil {
 		w.Identity = &Identity{
+			Linked: id.Linked, MustLink: id.MustLink, NoPassword: id.NoPassword,
 			Uid: uint64(id.UID), Name: id.Name, Epoch: id.Epoch, Label: id.Label,
 			Cursor: id.Cursor, Queued: id.Queued, Admin: id.Admin, Guest: id.Guest, Bot: id.Bot,
 		}
@@ -208,6 +209,7 @@ func names(pair [2]string) error {
 
 func decodeIdentity(w *Identity) (*chat.Identity, error) {
 	id := &chat.Identity{
+		Linked: w.GetLinked(), MustLink: w.GetMustLink(), NoPassword: w.GetNoPassword(),
 		UID: chat.UID(w.GetUid()), Name: w.GetName(), Epoch: w.GetEpoch(), Label: w.GetLabel(),
 		Cursor: w.GetCursor(), Queued: w.GetQueued(), Admin: w.GetAdmin(), Guest: w.GetGuest(), Bot: w.GetBot(),
 	}

@@ -254,7 +254,7 @@ func (w *writer) message(m *Message) {
 
 func (w *writer) call(m *Call) {
 	what, ok := m.GetWhat().(*Call_Send)
-	if !ok || what == nil || what.Send == nil || len(what.Send.Files) > 0 {
+	if !ok || what == nil || what.Send == nil || len(what.Send.Files) > 0 || m.Way != Way_WAY_PASSWORD || m.Proof != "" {
 		w.rare(2, m)
 		return
 	}

@@ -1,0 +1,78 @@
+package chat
+
+import (
+	"strings"
+
+	"parley/core/row"
+)
+
+// SetClaimAddress lets whoever has this verified address at the provider claim an imported account. The address is kept until the
+// account is claimed or deleted, and an empty one removes it. Nothing happens to an account that somebody holds.
+type SetClaimAddress struct {
+	Account UID
+	Address string
+}
+
+func (SetClaimAddress) info() Info {
+	return Info{Kind: 214, Name: "setclaimaddress", Level: Upkeep, From: FromOperators, Rate: Unlimited}
+}
+
+func (c SetClaimAddress) appendTo(b []byte) []byte {
+	return appendText(appendNumber(b, uint64(c.Account)), c.Address)
+}
+
+func (SetClaimAddress) decode(r *reader) Command { return SetClaimAddress{UID(r.number()), r.text()} }
+
+func (c SetClaimAddress) apply(s *State, x execution) {
+	switch a := s.byUID(c.Account); {
+	case c.Address != "" && !validClaimAddress(c.Address):
+		x.out.Result.Code = BadImport
+	case a == nil || !s.isUnclaimed(a):
+	case c.Address == "":
+		s.addresses.removeAll(s, a)
+	default:
+		s.addresses.put(s, claimAddress{a.uid, strings.Clone(fold(c.Address))})
+	}
+}
+
+func validClaimAddress(address string) bool {
+	name, domain, _ := strings.Cut(address, "@")
+	return name != "" && domain != "" && len(address) <= maxClaim && validLine(address)
+}
+
+// claimAddress is the folded address of an unclaimed account.
+type claimAddress struct {
+	account UID
+	address string
+}
+
+// claimedBy gives nil unless exactly one account waits for the address.
+func (s *State) claimedBy(address string) (a *account) {
+	address = fold(address)
+	for _, c := range s.addresses {
+		if c.address != address {
+			continue
+		}
+		if a != nil {
+			return nil
+		}
+		a = s.byUID(c.account)
+	}
+	return a
+}
+
+var claimAddressTable = &row.Table{
+	Name: "claim_address", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("account"), blobColumns("address")...),
+}
+
+var claimAddressState = rowSetTable(claimAddressTable, func(s *State) *rowSet[claimAddress] { return &s.addresses },
+	func(s *State, v []row.Value) (claimAddress, bool) {
+		c := claimAddress{UID(v[0].Int), strings.Clone(v[1].Str)}
+		return c, validClaimAddress(c.address) && s.isUnclaimed(s.byUID(c.account))
+	})
+
+func (c claimAddress) key() rowKey { return rowKey{uint64(c.account)} }
+
+func (c claimAddress) row() row.Row {
+	return withTexts(numberRow(claimAddressTable, uint64(c.account)), c.address)
+}

@@ -1,0 +1,164 @@
+package chat
+
+import (
+	"cmp"
+	"strings"
+)
+
+// Proof is what the leader has found out about a call that came with more than a password, or without one. Clients never supply it.
+type Proof struct {
+	Way     Way
+	Refusal Code   // why the leader's shell did not accept it
+	Version uint64 // of what it was checked against, such as Provider.Version
+	Claims  Claims // ByProvider
+
+	// These are for second factors.
+	Account UID
+	Counter uint64
+	Data    string
+}
+
+// The refusals of proofs.
+const (
+	// BadProof means that what was given in place of a password is wrong, or does not go with the command. For a company sign-in, the
+	// leader's log has the cause.
+	// Rejected: begin the sign-in again. If that fails too, ask an operator.
+	BadProof Code = "E_BAD_PROOF"
+	// ProofSpent means that the provider's code was used already or has expired, or that an operator has changed the provider meanwhile.
+	// Rejected: begin the sign-in again. The page does so once by itself.
+	ProofSpent Code = "E_PROOF_SPENT"
+	// ProofNeeded means that the command changes how the account signs in, and the device has not shown within ten minutes who uses it.
+	// Rejected: confirm who you are, as you do when you sign in, and give the command again.
+	ProofNeeded Code = "E_PROOF_NEEDED"
+)
+
+// FreshNs is how long a proof counts as fresh, and how long an approval or a single-use password lasts.
+const FreshNs = 600 * second
+
+// proof is zero for a password alone.
+func (ev Evidence) proof() Proof {
+	if ev.Proof == nil {
+		return Proof{}
+	}
+	return *ev.Proof
+}
+
+// refuseProof says why the caller's proof is not good for an account. Whether it is enough is up to refuseWay.
+func (s *State) refuseProof(x execution, a *account) Code {
+	switch p := x.evidence.proof(); p.Way {
+	case ByPassword, ByApproval, ByRescue: // the last two have found the account
+		return OK
+	case BySinglePassword:
+		if g, ok := s.grantOf(a, p.Way, x.at.Time); !ok || g.entry != p.Version {
+			return Retry
+		}
+		return OK
+	case ByProvider:
+		return cmp.Or(s.refuseClaims(p), s.refuseIdentity(a, p.Claims))
+	}
+	return BadProof
+}
+
+// spendProof keeps a proof from working again. It is called once its command has succeeded.
+func (s *State) spendProof(x execution, a *account) {
+	switch p := x.evidence.proof(); p.Way {
+	case ByApproval, ByRescue, BySinglePassword:
+		s.grants.remove(s, grantKey(a.uid, p.Way))
+	case ByProvider:
+		l, _ := s.linkOf(a)
+		s.renewLink(x.at, l, p.Claims)
+	}
+}
+
+// origin is the proof that a device or a grant goes back to.
+type origin struct {
+	way        Way
+	session    string // the provider's, if it has named one
+	issuedAt   int64  // Unix seconds: by the provider's clock, or else by the leader's
+	freshUntil int64  // cluster time; 0: it does not count as fresh
+}
+
+// originOf looks through an approval or a single-use password, to the proof of the device that made it.
+func (s *State) originOf(x execution, a *account) origin {
+	switch p := x.evidence.proof(); p.Way {
+	case ByApproval, BySinglePassword:
+		g, _ := s.grantOf(a, p.Way, x.at.Time)
+		return g.origin
+	case ByProvider:
+		return origin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + FreshNs}
+	default:
+		return origin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + FreshNs}
+	}
+}
+
+// Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for FreshNs, and its age
+// begins anew. Where company sign-in is required, an account that is not linked yet can use the proof only for a LinkProvider.
+type Prove struct{}
+
+func (Prove) info() Info {
+	return Info{
+		Kind: 206, Name: "prove", Level: Upkeep, From: FromAccounts, Rate: Writing,
+		ChecksPassword: true, WhenDiskIsShort: true, Ways: waysOf(ByProvider, ByCode, ByRecoveryCode, ByPasskey),
+	}
+}
+
+func (Prove) appendTo(b []byte) []byte { return b }
+
+func (Prove) decode(*reader) Command { return Prove{} }
+
+func (Prove) apply(s *State, x execution) {
+	a, way := x.caller(), x.evidence.proof().Way
+	if way != ByProvider && way != ByPasskey && s.stale(a, x.evidence) {
+		x.out.Result.Code = Retry
+		return
+	}
+	if x.out.Result.Code = cmp.Or(s.refuseProof(x, a), s.refuseLinking(a, way)); x.out.Result.Code != OK {
+		return
+	}
+	in, _ := s.signInOf(x.device)
+	if in.origin = s.originOf(x, a); s.refuseWay(a, way) == OK {
+		in.since = x.at.Time
+	}
+	s.signIns.put(s, in)
+	s.spendProof(x, a)
+}
+
+// refuseUnproved demands that the calling device has a fresh proof which is still enough for its account.
+func (s *State) refuseUnproved(x execution) Code {
+	in, _ := s.signInOf(x.device)
+	switch code := s.refuseWay(x.caller(), in.way); {
+	case code == LinkNeeded:
+		return code
+	case code != OK || x.at.Time >= in.freshUntil:
+		return ProofNeeded
+	}
+	return OK
+}
+
+// refuseHolder is for the commands that take either the present password or a fresh proof.
+func (s *State) refuseHolder(at Stamp, d *device, ev Evidence) Code {
+	switch {
+	case ev.proof().Way == ByFreshProof:
+		return s.refuseUnproved(execution{at: at, device: d})
+	case s.stale(d.owner, ev):
+		return Retry
+	}
+	return OK
+}
+
+// proofMark begins evidence that has a proof. No other evidence begins so, because it is no number in its shortest form.
+const proofMark = "\x80\x00"
+
+func (p *Proof) appendTo(b []byte) []byte {
+	b = appendNumber(appendText(append(b, byte(p.Way)), string(p.Refusal)), p.Version)
+	return appendText(appendNumber(appendNumber(p.Claims.appendTo(b), uint64(p.Account)), p.Counter), p.Data)
+}
+
+// proof reads the beginning of evidence. It gives nil if that is no proof.
+func (r *reader) proof() *Proof {
+	if len(r.rest) < len(proofMark) || string(r.rest[:len(proofMark)]) != proofMark {
+		return nil
+	}
+	r.take(len(proofMark))
+	return &Proof{Way(r.byte()), Code(r.text()), r.number(), r.claims(), UID(r.number()), r.number(), r.text()}
+}

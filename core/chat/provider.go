@@ -1,0 +1,298 @@
+package chat
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// Provider is the company's identity provider, and the rules by which it admits people. The client secret is not replicated.
+// Its lists are never changed.
+type Provider struct {
+	Issuer   string // empty: company sign-in is off
+	ClientID string
+	Name     string // what the page calls it
+
+	// One of these must match. Without any, people need an invite or an account.
+	Domains   []string
+	Groups    []string
+	Everybody bool
+
+	Options    string // whatever else the servers need to talk to it
+	RefreshSec int64  // time between the checks of one account; 0: an hour
+
+	Epoch   uint64 // of the cluster that may refresh. A restored cluster has another one: see ConfirmRestore
+	Version uint64 // index of the entry that set it
+}
+
+// Claims is what the provider says of a person, once the leader's shell has verified it.
+type Claims struct {
+	Subject       string
+	Address       string // empty unless the provider has verified it
+	Domain        string // the same
+	Groups        []string
+	GroupsOmitted bool // the provider has left them out, because there are too many
+
+	// These are wishes for a new account.
+	Username    string
+	DisplayName string
+
+	Session      string // the provider's, for its logouts
+	IssuedAt     int64  // Unix seconds
+	RefreshToken string // empty: the provider gave none
+}
+
+// The refusals of company sign-in.
+const (
+	// NoProvider means that company sign-in is off.
+	// Rejected: sign in another way. An operator turns it on with `parleyd sso set`.
+	NoProvider Code = "E_NO_PROVIDER"
+	// ProviderAway means that the leader could not reach the identity provider, or that the provider does not accept the client secret.
+	// Rejected: try again later. Devices that are signed in go on working, and the leader's log has the cause.
+	ProviderAway Code = "E_PROVIDER_AWAY"
+	// NotAdmitted means that the provider knows the person, who has no invite and is in no allowed domain or group. `Result.Label` is
+	// `unverified` if the address is not verified, and `groups-omitted` if the provider has left the groups out.
+	// Rejected: choose another account at the provider, or ask an administrator.
+	NotAdmitted Code = "E_NOT_ADMITTED"
+)
+
+const (
+	maxClaim        = 255 // bytes, as OpenID Connect bounds a subject
+	maxRefreshToken = 16 << 10
+	maxRules        = 100
+	maxOptions      = 4 << 10
+)
+
+func (p *Provider) isOn() bool { return p.Issuer != "" }
+
+// Check says why a cluster would refuse the provider, if it would.
+func (p Provider) Check() error {
+	badDomain := func(d string) bool {
+		return d == "" || len(d) > maxClaim || strings.Trim(fold(d), "abcdefghijklmnopqrstuvwxyz0123456789.-") != ""
+	}
+	badGroup := func(g string) bool { return g == "" || len(g) > maxClaim || !validLine(g) }
+	switch {
+	case !p.isOn():
+	case len(p.Issuer) > 1000 || !printableASCII(p.Issuer):
+		return errors.New("the issuer must be a URL of at most 1000 bytes, in ASCII without spaces")
+	case p.ClientID == "" || len(p.ClientID) > maxClaim || !validLine(p.ClientID):
+		return fmt.Errorf("the client id must be one line of 1 to %d bytes", maxClaim)
+	case len(p.Name) > maxLabel || !validLine(p.Name):
+		return fmt.Errorf("the provider's name must be one line of at most %d bytes", maxLabel)
+	case len(p.Domains)+len(p.Groups) > maxRules:
+		return fmt.Errorf("there are more than %d domains and groups", maxRules)
+	case slices.ContainsFunc(p.Domains, badDomain):
+		return errors.New("a domain must look like example.org: ASCII letters, digits, dots and hyphens")
+	case slices.ContainsFunc(p.Groups, badGroup):
+		return fmt.Errorf("a group must be one line of 1 to %d bytes", maxClaim)
+	case len(p.Options) > maxOptions:
+		return fmt.Errorf("the provider's options have %d bytes, at most %d", len(p.Options), maxOptions)
+	case p.RefreshSec < 0 || p.RefreshSec > daySec:
+		return errors.New("the time between refreshes must be at most a day")
+	}
+	return nil
+}
+
+// matches says whether a rule admits a person.
+func (p *Provider) matches(c Claims) bool {
+	return p.Everybody ||
+		slices.ContainsFunc(p.Domains, func(d string) bool { return fold(d) == fold(c.Domain) }) ||
+		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) })
+}
+
+// passes is matches for somebody who has an account. Where there are no rules, the account is enough.
+func (p *Provider) passes(c Claims) bool { return len(p.Domains)+len(p.Groups) == 0 || p.matches(c) }
+
+// notAdmitted names a cause that the person could not guess.
+func (p *Provider) notAdmitted(c Claims) Result {
+	switch {
+	case len(p.Groups) > 0 && c.GroupsOmitted:
+		return Result{Code: NotAdmitted, Label: "groups-omitted"}
+	case len(p.Domains) > 0 && c.Domain == "":
+		return Result{Code: NotAdmitted, Label: "unverified"}
+	}
+	return Result{Code: NotAdmitted}
+}
+
+// Trim gives what the log needs of claims: only the groups that a rule names, and no text that is too long.
+func (p Provider) Trim(c Claims) Claims {
+	all := c.Groups
+	c.Groups = nil
+	for _, g := range p.Groups {
+		if slices.Contains(all, g) {
+			c.Groups = append(c.Groups, g)
+		}
+	}
+	for _, text := range []*string{&c.Subject, &c.Address, &c.Domain, &c.Username, &c.DisplayName, &c.Session} {
+		if len(*text) > maxClaim {
+			*text = ""
+		}
+	}
+	if len(c.RefreshToken) > maxRefreshToken {
+		c.RefreshToken = ""
+	}
+	return c
+}
+
+// refuseClaims says why a proof is not the word of the present provider.
+func (s *State) refuseClaims(p Proof) Code {
+	switch {
+	case !s.provider.isOn():
+		return NoProvider
+	case p.Way != ByProvider:
+		return BadProof
+	case p.Refusal != OK:
+		return p.Refusal
+	case p.Version != s.provider.Version:
+		return ProofSpent
+	case p.Claims.Subject == "" || len(p.Claims.Subject) > maxClaim:
+		return BadProof
+	}
+	return OK
+}
+
+// Provider is zero while company sign-in is off.
+func (s *State) Provider() Provider { return s.provider }
+
+// SetProvider turns company sign-in on, changes it, or with an empty Issuer turns it off. No device ends. The links to a former issuer
+// count for nothing, but they stay in case it comes back. Apply chooses the Version.
+type SetProvider struct{ Provider Provider }
+
+func (SetProvider) info() Info {
+	return Info{Kind: 211, Name: "setprovider", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c SetProvider) appendTo(b []byte) []byte { return c.Provider.appendTo(b) }
+
+func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} }
+
+func (c SetProvider) apply(s *State, x execution) {
+	was, next := s.provider, c.Provider
+	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
+	if next.Version = was.Version; sameClient { // or a drill that changes a rule would begin to spend the live cluster's tokens
+		next.Epoch = was.Epoch
+	}
+	switch {
+	case next.Check() != nil:
+		x.out.Result.Code = BadSetting
+		return
+	case !next.isOn() && !was.isOn(), bytes.Equal(next.appendTo(nil), was.appendTo(nil)):
+		return
+	case s.settings.OpenAuth:
+		x.out.Result.Code = NoPasswords
+		return
+	}
+	if !sameClient {
+		for _, l := range s.links {
+			s.dropToken(l.account)
+		}
+	}
+	if next.Issuer != was.Issuer && s.settings.RequireProvider {
+		s.set(x.at, Set{requireProviderName, "optional"}, x.out)
+	}
+	if next.Version = x.at.Index; !next.isOn() {
+		next = Provider{}
+	}
+	s.provider = (&reader{rest: next.appendTo(nil)}).provider() // a copy that shares no memory with the entry
+	s.touchRow(providerTable, rowKey{})
+	s.beginAges(x.at)
+	x.out.Name = cmp.Or(next.Issuer, was.Issuer)
+}
+
+func (c SetProvider) audit(out *Outcome) string {
+	switch {
+	case out.Name == "":
+		return ""
+	case !c.Provider.isOn():
+		return "turned company sign-in off"
+	}
+	return "set company sign-in to " + out.Name
+}
+
+// confirmProvider lets a restored cluster use the refresh tokens that it has inherited.
+func (s *State) confirmProvider(epoch uint64) {
+	if s.provider.isOn() {
+		s.provider.Epoch = epoch
+		s.touchRow(providerTable, rowKey{})
+	}
+}
+
+const requireProviderName = "company-sign-in"
+
+// refuseRequirement keeps a team from requiring a sign-in that has never worked for an administrator.
+func (s *State) refuseRequirement(next Settings) Code {
+	hasUsedIt := func(a *account) bool {
+		l, linked := s.linkOf(a)
+		return a.admin && !a.suspended && linked && !l.removed
+	}
+	switch {
+	case !next.RequireProvider || s.settings.RequireProvider:
+	case !s.provider.isOn():
+		return NoProvider
+	case !slices.ContainsFunc(s.byKey, hasUsedIt):
+		return LinkNeeded
+	}
+	return OK
+}
+
+func appendTextList(b []byte, list []string) []byte {
+	b = appendNumber(b, uint64(len(list)))
+	for _, text := range list {
+		b = appendText(b, text)
+	}
+	return b
+}
+
+func (p *Provider) appendTo(b []byte) []byte {
+	b = appendText(appendText(appendText(b, p.Issuer), p.ClientID), p.Name)
+	b = appendFlag(appendTextList(appendTextList(b, p.Domains), p.Groups), p.Everybody)
+	return appendNumber(appendNumber(appendNumber(appendText(b, p.Options), zigzag(p.RefreshSec)), p.Epoch), p.Version)
+}
+
+func (r *reader) provider() Provider {
+	return Provider{
+		r.text(), r.text(), r.text(), readList(r, 1, r.text), readList(r, 1, r.text), r.flag(),
+		r.text(), unzigzag(r.number()), r.number(), r.number(),
+	}
+}
+
+func (c *Claims) appendTo(b []byte) []byte {
+	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
+	b = appendText(appendText(appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted), c.Username), c.DisplayName)
+	return appendText(appendNumber(appendText(b, c.Session), zigzag(c.IssuedAt)), c.RefreshToken)
+}
+
+func (r *reader) claims() Claims {
+	return Claims{r.text(), r.text(), r.text(), readList(r, 1, r.text), r.flag(), r.text(), r.text(), r.text(), unzigzag(r.number()), r.text()}
+}
+
+var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("id"), blobColumns("config")...)}
+
+var providerState = &table{
+	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, salvage: salvagedAt(Upkeep, (*State).loadProvider),
+	rows: func(s *State, each func(row.Row)) {
+		if r, ok := s.providerRow(rowKey{}); ok {
+			each(r)
+		}
+	},
+}
+
+func (s *State) providerRow(rowKey) (row.Row, bool) {
+	return withTexts(numberRow(providerTable), string(s.provider.appendTo(nil))), s.provider.isOn()
+}
+
+func (s *State) loadProvider(v []row.Value) error {
+	r := reader{rest: []byte(v[1].Str)}
+	p := r.provider()
+	if err := errors.Join(r.end(), p.Check()); err != nil {
+		return fmt.Errorf("the identity provider: %w", err)
+	}
+	s.provider = p
+	return nil
+}

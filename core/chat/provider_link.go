@@ -1,0 +1,166 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// OtherIdentity means that the account at the provider belongs to another account here, or that this account is linked to another one there.
+// Rejected: choose the right account at the provider. An administrator can unlink an account.
+const OtherIdentity Code = "E_OTHER_IDENTITY"
+
+// providerLink ties an account to an identity, which is an issuer and a subject. No two links have the same identity.
+type providerLink struct {
+	account         UID
+	issuer, subject string
+
+	matched bool // a rule has admitted the person at some time, so the rules go on applying. Others came by an invite
+	removed bool // the provider has ended the sign-in, and there was none since
+
+	token   string // for the next refresh; may be empty
+	version uint64 // index of the entry of the last sign-in or refresh
+	checked int64  // its cluster time
+}
+
+// linkOf finds an account's link to the present provider.
+func (s *State) linkOf(a *account) (providerLink, bool) {
+	if l, found := s.links.find(rowKey{uint64(a.uid)}); found && l.issuer == s.provider.Issuer {
+		return l, true
+	}
+	return providerLink{}, false
+}
+
+func (s *State) isLinked(a *account) bool {
+	_, linked := s.linkOf(a)
+	return linked
+}
+
+// linkedTo gives nil if no account has that subject of the present provider.
+func (s *State) linkedTo(subject string) *account {
+	if i := slices.IndexFunc(s.links, func(l providerLink) bool { return l.subject == subject && l.issuer == s.provider.Issuer }); i >= 0 {
+		return s.byUID(s.links[i].account)
+	}
+	return nil
+}
+
+// refuseIdentity says why claims do not stand for an account, or no longer admit it.
+func (s *State) refuseIdentity(a *account, c Claims) Code {
+	switch l, linked := s.linkOf(a); {
+	case !linked || l.subject != c.Subject:
+		return OtherIdentity
+	case l.matched && !s.provider.passes(c):
+		return NotAdmitted
+	}
+	return OK
+}
+
+// link makes the provider an account's only way in. The ages of its devices begin anew, because they now have a limit.
+func (s *State) link(at Stamp, a *account, subject string) {
+	s.removeCredentials(at, a)
+	s.links.put(s, providerLink{account: a.uid, issuer: s.provider.Issuer, subject: strings.Clone(subject)})
+	for _, d := range a.devices {
+		in, _ := s.signInOf(d)
+		in.since = at.Time
+		s.signIns.put(s, in)
+	}
+}
+
+// renewLink notes that the provider has just accepted the person. Claims without a subject bring only a token.
+func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
+	l.matched, l.removed = l.matched || c.Subject != "" && s.provider.matches(c), false
+	l.token, l.version, l.checked = cmp.Or(strings.Clone(c.RefreshToken), l.token), at.Index, at.Time
+	s.links.put(s, l)
+}
+
+func (s *State) dropToken(uid UID) {
+	if l, _ := s.links.find(rowKey{uint64(uid)}); l.token != "" {
+		l.token = ""
+		s.links.put(s, l)
+	}
+}
+
+// LinkProvider links the caller's account to the identity in the evidence. The device needs a fresh proof, or a thief of the device
+// could keep the account. The rules apply, or somebody could link a private identity that outlasts their employment.
+type LinkProvider struct{}
+
+func (LinkProvider) info() Info {
+	return Info{Kind: 207, Name: "linkprovider", Level: Upkeep, From: FromAccounts, Rate: Writing, Ways: waysOf(ByProvider)}
+}
+
+func (LinkProvider) appendTo(b []byte) []byte { return b }
+
+func (LinkProvider) decode(*reader) Command { return LinkProvider{} }
+
+func (LinkProvider) apply(s *State, x execution) {
+	a, p := x.caller(), x.evidence.proof()
+	switch in, _ := s.signInOf(x.device); {
+	case a.program:
+		x.out.Result.Code = IsBot
+	case x.at.Time >= in.freshUntil || s.refuseLinking(a, in.way) != OK:
+		x.out.Result.Code = ProofNeeded
+	case s.refuseClaims(p) != OK:
+		x.out.Result.Code = s.refuseClaims(p)
+	case s.isLinked(a): // a repeat, unless the identity is another one
+		Prove{}.apply(s, x)
+	case s.linkedTo(p.Claims.Subject) != nil:
+		x.out.Result.Code = OtherIdentity
+	case !s.provider.passes(p.Claims):
+		x.out.Result = s.provider.notAdmitted(p.Claims)
+	default:
+		s.link(x.at, a, p.Claims.Subject)
+		s.entered(x, a)
+		x.out.Name = "linked the account to company sign-in"
+	}
+}
+
+func (LinkProvider) audit(out *Outcome) string { return out.Name }
+
+// Unlink takes an account's link away, and ends its devices. Its holder then needs a reset link, to choose a password or link another
+// identity. It does nothing to an account without a link.
+type Unlink struct{ Name string }
+
+func (Unlink) info() Info {
+	return Info{Kind: 208, Name: "unlink", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c Unlink) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (Unlink) decode(r *reader) Command { return Unlink{r.text()} }
+
+func (c Unlink) apply(s *State, x execution) {
+	if a := s.target(x.by(), c.Name, x.out); a != nil && len(s.links.of(a)) > 0 {
+		s.setPassword(x.at, a, noPassword)
+		s.endAllDevices(x.at, a, x.ender(a), x.out)
+		x.out.Name = a.name
+	}
+}
+
+func (Unlink) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "unlinked " + out.Name + " from company sign-in"
+}
+
+var providerLinkTable = &row.Table{
+	Name: "provider_link", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "rule_matched", "removed", "version", "checked"), blobColumns("issuer", "subject", "token")...),
+}
+
+var providerLinkState = rowSetTable(providerLinkTable, func(s *State) *rowSet[providerLink] { return &s.links },
+	func(_ *State, v []row.Value) (providerLink, bool) {
+		return providerLink{
+			account: UID(v[0].Int), matched: v[1].Int != 0, removed: v[2].Int != 0, version: uint64(v[3].Int), checked: v[4].Int,
+			issuer: strings.Clone(v[5].Str), subject: strings.Clone(v[6].Str), token: strings.Clone(v[7].Str),
+		}, v[5].Str != "" && v[6].Str != ""
+	})
+
+func (l providerLink) key() rowKey { return rowKey{uint64(l.account)} }
+
+func (l providerLink) row() row.Row {
+	r := numberRow(providerLinkTable, uint64(l.account), bit(l.matched), bit(l.removed), l.version, uint64(l.checked))
+	return withTexts(r, l.issuer, l.subject, l.token)
+}

@@ -1,0 +1,153 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// The provider ends sign-ins in two ways: it refuses the leader's refresh, or it sends a logout.
+
+const byProvider = "your company's sign-in"
+
+// RefreshToken is what the leader needs to ask the provider whether it still knows somebody.
+type RefreshToken struct {
+	Account UID
+	Subject string
+	Token   string
+	Version uint64 // changes with each sign-in and refresh of the account
+	Due     int64  // cluster time
+}
+
+// RefreshNs is the time between the refreshes of one account.
+func (p Provider) RefreshNs() int64 { return cmp.Or(p.RefreshSec, 3600) * second }
+
+// RefreshTokens gives all that there are, by account.
+func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
+	every := s.provider.RefreshNs()
+	for _, l := range s.links {
+		if l.token != "" && l.issuer == s.provider.Issuer && !yield(RefreshToken{l.account, l.subject, l.token, l.version, l.checked + every}) {
+			return
+		}
+	}
+}
+
+// Refreshed is the leader's: the provider has answered a refresh. It does nothing if the account has signed in since.
+type Refreshed struct {
+	Account      UID
+	TokenVersion uint64 // RefreshToken.Version
+	Version      uint64 // Provider.Version
+	Revoked      bool
+	Claims       Claims // without a Subject, only their token counts
+	Date         int64  // the shell's: a leader that no client calls does not know the date
+}
+
+func (Refreshed) info() Info {
+	return Info{Kind: 108, Name: "refreshed", Level: Upkeep, From: FromLeader, Rate: Unlimited}
+}
+
+func (c Refreshed) appendTo(b []byte) []byte {
+	b = appendNumber(appendNumber(appendNumber(b, uint64(c.Account)), c.TokenVersion), c.Version)
+	return appendNumber(c.Claims.appendTo(appendFlag(b, c.Revoked)), zigzag(c.Date))
+}
+
+func (Refreshed) decode(r *reader) Command {
+	return Refreshed{UID(r.number()), r.number(), r.number(), r.flag(), r.claims(), unzigzag(r.number())}
+}
+
+func (c Refreshed) apply(s *State, x execution) {
+	l, _ := s.links.find(rowKey{uint64(c.Account)})
+	if l.token == "" || l.version != c.TokenVersion {
+		return
+	}
+	if c.Version != s.provider.Version { // the claims were gathered for other rules, but the old token is spent all the same
+		c.Claims.Subject = ""
+	}
+	switch x.at.Date = cmp.Or(c.Date, x.at.Date); {
+	case c.Revoked:
+		s.removeByProvider(x, l, "was removed there, or the session there has ended")
+	case c.Claims.Subject != "" && s.refuseIdentity(s.byUID(l.account), c.Claims) != OK:
+		s.removeByProvider(x, l, "is no longer in an allowed domain or group")
+	default:
+		s.renewLink(x.at, l, c.Claims)
+	}
+}
+
+func (Refreshed) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "ended all devices of " + out.Name
+}
+
+// removeByProvider ends whatever would let a person back in. It does not suspend: a provider answers alike for a token that has only
+// expired, and a suspension would stop the account's webhooks. So administrators decide the rest.
+func (s *State) removeByProvider(x execution, l providerLink, why string) {
+	a := s.byUID(l.account)
+	l.token, l.removed = "", true
+	s.links.put(s, l)
+	s.endAllDevices(x.at, a, byProvider, x.out)
+	s.endGrants(a)
+	s.endInvitesOf(a)
+	s.endResets(a, true)
+	s.tellAdministrators(x.at, fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+
+		"If %[1]s has left, hand over rooms, webhooks and bots with `parley user offboard %[1]s`, or under Administration in the page. "+
+		"Otherwise %[1]s can sign in again.", a.name, why), x.out)
+	x.out.Name = a.name
+}
+
+// EndProviderSession is a back-channel logout that a server has verified. It ends the devices and grants that go back to a sign-in of
+// Subject in Session, one of which may be empty. It spares those after IssuedAt, so a replay does no harm. Result.Discarded counts the devices.
+type EndProviderSession struct {
+	Version  uint64 // Provider.Version
+	Subject  string
+	Session  string
+	IssuedAt int64
+}
+
+func (EndProviderSession) info() Info {
+	return Info{Kind: 213, Name: "endprovidersession", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true}
+}
+
+func (c EndProviderSession) appendTo(b []byte) []byte {
+	return appendNumber(appendText(appendText(appendNumber(b, c.Version), c.Subject), c.Session), zigzag(c.IssuedAt))
+}
+
+func (EndProviderSession) decode(r *reader) Command {
+	return EndProviderSession{r.number(), r.text(), r.text(), unzigzag(r.number())}
+}
+
+func (c EndProviderSession) apply(s *State, x execution) {
+	x.out.Result.Code = s.refuseClaims(Proof{Way: ByProvider, Version: c.Version, Claims: Claims{Subject: cmp.Or(c.Subject, c.Session)}})
+	if x.out.Result.Code != OK {
+		return
+	}
+	for _, l := range s.links {
+		if l.issuer == s.provider.Issuer && (c.Subject == "" || c.Subject == l.subject) {
+			c.endFor(s, x, s.byUID(l.account))
+		}
+	}
+}
+
+func (c EndProviderSession) endFor(s *State, x execution, a *account) {
+	ends := func(o origin) bool { return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session) }
+	for _, d := range slices.Clone(a.devices) {
+		if in, _ := s.signInOf(d); ends(in.origin) {
+			x.out.Result.Discarded += bit(!s.fenced(d))
+			s.endDevice(x.at, d, byProvider, x.out)
+			x.out.Name = a.name
+		}
+	}
+	for _, g := range slices.Clone(s.grants.of(a)) {
+		if g.kind != ByRescue && ends(g.origin) {
+			s.grants.remove(s, g.key())
+		}
+	}
+}
+
+func (EndProviderSession) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return fmt.Sprintf("ended %s of %s after a logout at the identity provider", countOf(int64(len(out.Closed)), "device"), out.Name)
+}

@@ -1,0 +1,195 @@
+package chat
+
+import (
+	"encoding/base32"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/row"
+)
+
+// A signInGrant opens one device of an account, once. It is an approval, a single-use password or a rescue link. An account has at most
+// one of each, so a grant that has expired may stay.
+type signInGrant struct {
+	account UID
+	kind    Way
+	entry   uint64 // that made it
+	expires int64  // cluster time
+	hash    InviteHash
+	origin
+}
+
+func grantKey(uid UID, kind Way) rowKey { return rowKey{uint64(uid), uint64(kind)} }
+
+func (s *State) grantOf(a *account, kind Way, now int64) (signInGrant, bool) {
+	g, found := s.grants.find(grantKey(a.uid, kind))
+	return g, found && now < g.expires
+}
+
+// grantor finds the account that has a grant with this hash. It must have the name, unless that is empty.
+func (s *State) grantor(name string, kind Way, hash InviteHash, now int64) *account {
+	for _, g := range s.grants {
+		if g.kind == kind && g.hash == hash && now < g.expires && (name == "" || s.byUID(g.account).key == fold(name)) {
+			return s.byUID(g.account)
+		}
+	}
+	return nil
+}
+
+// endGrants ends those that an account's own devices have made.
+func (s *State) endGrants(a *account) {
+	s.grants.remove(s, grantKey(a.uid, ByApproval))
+	s.grants.remove(s, grantKey(a.uid, BySinglePassword))
+}
+
+// delegate passes the fresh proof of the calling device on to one other device.
+func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
+	switch code := s.refuseUnproved(x); {
+	case x.caller().program:
+		return IsBot
+	case code != OK:
+		return code
+	case hash == InviteHash{}:
+		return BadProof
+	}
+	in, _ := s.signInOf(x.device)
+	s.grants.put(s, signInGrant{x.by(), kind, x.at.Index, x.at.Time + FreshNs, hash, in.origin})
+	return OK
+}
+
+// Approval is the code that a terminal shows: 80 bits of its token. It is no secret, because only that terminal can use it.
+type Approval [10]byte
+
+// ApprovalOf gives the code of the device that has a token.
+func ApprovalOf(t Token) Approval { return Approval(t[:len(Approval{})]) }
+
+// String writes the code as people type it: XXXX-XXXX-XXXX-XXXX.
+func (c Approval) String() string {
+	t := base32.StdEncoding.EncodeToString(c[:])
+	return t[:4] + "-" + t[4:8] + "-" + t[8:12] + "-" + t[12:]
+}
+
+// ParseApproval reads a code in either case, with any hyphens and spaces. It takes the digits 0, 1 and 8 for the letters that they look like.
+func ParseApproval(typed string) (Approval, bool) {
+	plain := strings.NewReplacer("-", "", " ", "", "\t", "", "0", "o", "1", "i", "8", "b").Replace(fold(typed))
+	b, err := base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").DecodeString(plain)
+	if err != nil || len(b) != len(Approval{}) {
+		return Approval{}, false
+	}
+	return Approval(b), true
+}
+
+func (c Approval) hash() (h InviteHash) {
+	copy(h[:], c[:])
+	return h
+}
+
+// ApproveDevice lets the device with this code give a SignIn for the caller's account, within FreshNs. It needs a fresh proof.
+type ApproveDevice struct{ Code Approval }
+
+func (ApproveDevice) info() Info {
+	return Info{Kind: 209, Name: "approvedevice", Level: Upkeep, From: FromAccounts, Rate: Writing}
+}
+
+func (c ApproveDevice) appendTo(b []byte) []byte { return append(b, c.Code[:]...) }
+
+func (ApproveDevice) decode(r *reader) Command {
+	var c ApproveDevice
+	copy(c.Code[:], r.take(len(c.Code)))
+	return c
+}
+
+func (c ApproveDevice) apply(s *State, x execution) {
+	x.out.Result.Code = s.delegate(x, ByApproval, c.Code.hash())
+}
+
+// CreateSinglePassword lets the password with this SHA-256 pass one Login within FreshNs. It is for clients that know only passwords,
+// and needs a fresh proof.
+type CreateSinglePassword struct{ Hash InviteHash }
+
+func (CreateSinglePassword) info() Info {
+	return Info{Kind: 210, Name: "createsinglepassword", Level: Upkeep, From: FromAccounts, Rate: Writing}
+}
+
+func (c CreateSinglePassword) appendTo(b []byte) []byte { return append(b, c.Hash[:]...) }
+
+func (CreateSinglePassword) decode(r *reader) Command {
+	return CreateSinglePassword{InviteHash(r.token())}
+}
+
+func (c CreateSinglePassword) apply(s *State, x execution) {
+	x.out.Result.Code = s.delegate(x, BySinglePassword, c.Hash)
+}
+
+// SinglePassword is Credential for the single-use password that an account has at a cluster time.
+func (s *State) SinglePassword(name string, now int64) (credential string, version uint64, ok bool) {
+	if a := s.names[fold(name)]; a != nil {
+		if g, ok := s.grantOf(a, BySinglePassword, now); ok {
+			return TokenCredential(g.hash), g.entry, true
+		}
+	}
+	return "", 0, false
+}
+
+// MaxRescueLifeNs is how long a rescue link may last.
+const MaxRescueLifeNs = dayNs
+
+// CreateRescue lets the code with this hash open one device of an account, without the provider or a second factor. Only operators give it,
+// who can read all data anyway. Both the link and its use are recorded.
+type CreateRescue struct {
+	Name   string
+	Hash   InviteHash
+	LifeNs int64
+}
+
+func (CreateRescue) info() Info {
+	return Info{Kind: 212, Name: "createrescue", Level: Upkeep, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c CreateRescue) appendTo(b []byte) []byte { return CreateReset(c).appendTo(b) }
+
+func (CreateRescue) decode(r *reader) Command {
+	return CreateRescue(CreateReset{}.decode(r).(CreateReset))
+}
+
+func (c CreateRescue) apply(s *State, x execution) {
+	if a := s.linkTarget(x, CreateReset(c), MaxRescueLifeNs); a != nil {
+		s.grants.put(s, signInGrant{account: a.uid, kind: ByRescue, entry: x.at.Index, expires: x.at.Time + c.LifeNs, hash: c.Hash})
+	}
+}
+
+func (c CreateRescue) audit(*Outcome) string {
+	return fmt.Sprintf("made a rescue link for %s, good for %v", c.Name, time.Duration(c.LifeNs))
+}
+
+// rescued has the use of a rescue link recorded. Somebody holds the account from now on, so no address can claim it.
+func (s *State) rescued(x execution, a *account) {
+	if s.isUnclaimed(a) {
+		s.setCredential(x.at, a, noPassword)
+	}
+	x.out.Name = "signed in with an operator's rescue link"
+}
+
+var signInGrantTable = &row.Table{
+	Name: "sign_in_grant", Key: 2, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "kind", "entry", "expires", "fresh_until", "way", "issued_at"), blobColumns("session", "hash")...),
+}
+
+var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[signInGrant] { return &s.grants },
+	func(_ *State, v []row.Value) (signInGrant, bool) {
+		g := signInGrant{account: UID(v[0].Int), kind: Way(v[1].Int), entry: uint64(v[2].Int), expires: v[3].Int, origin: readOrigin(v[4:])}
+		copy(g.hash[:], v[8].Str)
+		return g, g.hash != InviteHash{} && waysOf(ByApproval, ByRescue, BySinglePassword).Has(g.kind)
+	})
+
+func readOrigin(v []row.Value) origin {
+	return origin{Way(v[1].Int), strings.Clone(v[3].Str), v[2].Int, v[0].Int}
+}
+
+func (g signInGrant) key() rowKey { return grantKey(g.account, g.kind) }
+
+func (g signInGrant) row() row.Row {
+	r := numberRow(signInGrantTable, uint64(g.account), uint64(g.kind), g.entry, uint64(g.expires), uint64(g.freshUntil), uint64(g.way), uint64(g.issuedAt))
+	return withTexts(r, g.session, string(g.hash[:]))
+}

@@ -1,0 +1,155 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/session"
+)
+
+// A proof is what a call has beside a password, or in its place. It passes these stages: a read index, the password if one belongs to
+// it, the shell's check, the hash of a new password, and the log. A proof that the shell refuses goes to the log too, because only the
+// log's answer is final for a client whose earlier attempt is in doubt.
+
+// CheckProof asks the shell to check the proof that it keeps under (Conn, Call).
+type CheckProof struct {
+	ID       uint64
+	Conn     Conn
+	Call     uint64
+	Way      chat.Way
+	Provider chat.Provider // for chat.ByProvider
+}
+
+// ProofChecked answers a CheckProof. Busy says that the shell has not looked at the proof, so it is not spent.
+type ProofChecked struct {
+	ID    uint64
+	Busy  bool
+	Proof chat.Proof // the replica fills in its Way, and a provider's Version
+}
+
+func (ProofChecked) isInput() {}
+
+// NotApproved means that nobody has approved this device yet, or that the approval has expired.
+// Not applied: type the device's code into the page. The clients ask again by themselves.
+const NotApproved Code = "E_NOT_APPROVED"
+
+// pendingProof is a command whose proof the shell is checking.
+type pendingProof struct {
+	asked CheckProof
+	waiting
+}
+
+// isSecondFactor says whether a way goes with a password or a reset link.
+func isSecondFactor(way chat.Way) bool { return way == chat.ByCode || way == chat.ByRecoveryCode }
+
+// admitWay takes a command that names a way. It reports false if the command must first pass the stage for passwords.
+func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
+	way, info := w.call.Way, chat.InfoOf(w.call.Command)
+	w.evidence.Proof = &chat.Proof{Way: way}
+	switch {
+	case !info.Ways.Has(way) || way == chat.BySinglePassword || m.chat.Settings().OpenAuth:
+		w.evidence.Proof = &chat.Proof{Refusal: chat.BadProof} // Apply refuses this before it looks at any name
+		m.enqueue(*w, out)
+	case isSecondFactor(way) || info.SetsPassword:
+		return false
+	case way == chat.ByApproval && m.signsInTo(w) == 0: // it only says to ask again, so an old state does no harm
+		m.door.traceless(w.origin())
+		m.refuseFor(&w.call, NotApproved, time.Second, out)
+	case way == chat.ByProvider || way == chat.ByPasskey:
+		m.confirm(now, *w, "")
+	default:
+		m.proved(*w, out)
+	}
+	return true
+}
+
+// passwordPassed goes on with a command whose password was right, or that has none to check.
+func (m *Machine) passwordPassed(w waiting, out *Output) {
+	if isSecondFactor(w.call.Way) {
+		m.askProof(w, out)
+	} else {
+		m.proved(w, out)
+	}
+}
+
+// askProof hands a proof to the shell. A repeat must wait for the first attempt: a provider takes a code once, and may revoke its
+// tokens if it sees the code again.
+func (m *Machine) askProof(w waiting, out *Output) {
+	d := &m.door
+	if d.waiting[w.ask()].some || slices.ContainsFunc(d.proofs, func(p pendingProof) bool { return p.ask() == w.ask() }) {
+		m.busy(&w, out)
+		return
+	}
+	if !m.leads() { // its entry could not be proposed
+		d.traceless(w.origin())
+		m.redirect(&w.call, out)
+		return
+	}
+	d.nextID++
+	check := CheckProof{ID: d.nextID, Conn: w.call.Conn, Call: w.call.ID, Way: w.call.Way}
+	if check.Way == chat.ByProvider {
+		check.Provider = m.chat.Provider()
+	}
+	if !w.call.Secret || check.Way == chat.ByProvider && check.Provider.Issuer == "" {
+		w.evidence.Proof = &chat.Proof{Way: check.Way, Refusal: chat.BadProof}
+		m.enqueue(w, out)
+		return
+	}
+	d.proofs = append(d.proofs, pendingProof{check, w})
+	out.Proofs = append(out.Proofs, check)
+}
+
+func (m *Machine) proofChecked(in ProofChecked, out *Output) {
+	i := slices.IndexFunc(m.door.proofs, func(p pendingProof) bool { return p.asked.ID == in.ID })
+	if i < 0 {
+		return
+	}
+	asked, w, proof := m.door.proofs[i].asked, m.door.proofs[i].waiting, in.Proof
+	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
+	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
+		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)
+	}
+	switch w.evidence.Proof = &proof; {
+	case m.unfit():
+		m.redirect(&w.call, out)
+	case in.Busy:
+		m.busy(&w, out)
+	default:
+		m.proved(w, out)
+	}
+}
+
+// proved goes on with a command of which nothing is left to check. No limit holds up a rescue.
+func (m *Machine) proved(w waiting, out *Output) {
+	switch uid := m.signsInTo(&w); {
+	case uid != 0 && w.call.Way != chat.ByRescue && m.sessions.Authenticate(w.call.Device, w.call.Token) == session.Stranger &&
+		m.tooManyLoginsOf(uid, m.now, &w.call, out):
+		m.door.traceless(w.origin())
+	case chat.InfoOf(w.call.Command).SetsPassword:
+		m.askHash(w, out)
+	default:
+		m.enqueue(w, out)
+	}
+}
+
+// signsInTo gives the account that a chat.SignIn is for, or 0.
+func (m *Machine) signsInTo(w *waiting) chat.UID {
+	if c, ok := w.call.Command.(chat.SignIn); ok && w.evidence.Proof != nil && w.evidence.Proof.Refusal == chat.OK {
+		return m.chat.AccountFor(c, w.evidence, m.clusterNow(m.now))
+	}
+	return 0
+}
+
+// trySinglePassword has the password of a login checked against the account's single-use password, if there is one.
+func (m *Machine) trySinglePassword(w waiting, out *Output) bool {
+	login, _ := w.call.Command.(chat.Login)
+	credential, version, ok := m.chat.SinglePassword(login.Name, m.clusterNow(m.now))
+	if !ok || w.call.Way != chat.ByPassword {
+		return false
+	}
+	_, w.evidence.Version = m.credential(&w.call)
+	w.evidence.Proof = &chat.Proof{Way: chat.BySinglePassword, Version: version}
+	out.Verifies = append(out.Verifies, Verify{ID: m.keepSecret(w), Conn: w.call.Conn, Call: w.call.ID, Hash: credential})
+	return true
+}

@@ -1,0 +1,143 @@
+package replica_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// identityProvider answers for the shell. It leaves refreshes to the test.
+type identityProvider struct {
+	answer    chat.Proof
+	silent    bool
+	proofs    []replica.CheckProof
+	refreshes []replica.Refresh
+}
+
+func (p *identityProvider) do(out *replica.Output) (answers []replica.Input) {
+	p.proofs, p.refreshes = append(p.proofs, out.Proofs...), append(p.refreshes, out.Refreshes...)
+	for _, check := range out.Proofs {
+		if !p.silent {
+			answers = append(answers, replica.ProofChecked{ID: check.ID, Proof: p.answer})
+		}
+	}
+	return answers
+}
+
+// setProvider admits the group "chat", and has the provider vouch for cy. Accounts are refreshed every ten seconds.
+func (a *alone) setProvider(epoch uint64) (admin *person) {
+	admin = administrator(a)
+	a.operator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "parley", Groups: []string{"chat"}, RefreshSec: 10, Epoch: epoch}})
+	a.provider.answer.Claims = chat.Claims{Subject: "cy", Username: "cy", Groups: []string{"all", "chat"}, RefreshToken: "first"}
+	return admin
+}
+
+func signInCall(n byte, way chat.Way) replica.Call {
+	p := device(n)
+	return replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Way: way, Origin: "here", Command: chat.SignIn{Token: chat.Token(p.tok)}}
+}
+
+// signInAfter is a company sign-in that the shell answers with proof.
+func signInAfter(proof chat.Proof) func(*alone) replica.Reply {
+	return func(a *alone) replica.Reply {
+		a.setProvider(1)
+		a.provider.answer = proof
+		return a.call(signInCall(3, chat.ByProvider))
+	}
+}
+
+// The provider sees a code once, however often the call is repeated, and also after a restart.
+func TestRepeatedSignInSpendsOneCode(t *testing.T) {
+	a, call := start(t, withPasswords), signInCall(3, chat.ByProvider)
+	a.setProvider(1)
+	a.provider.silent = true
+	a.step(replica.Calls{List: []replica.Call{call}})
+	a.wait(time.Second)
+	a.want(a.call(call), session.NotApplied, "E_BUSY")
+	a.step(replica.ProofChecked{ID: a.provider.proofs[0].ID, Proof: a.provider.answer})
+	a.store.Close()
+	a.open()
+	if r := a.call(call); !r.Replayed || r.Result.Label != "cy" || len(a.provider.proofs) != 1 {
+		t.Errorf("answered %+v after %d checks", r, len(a.provider.proofs))
+	}
+}
+
+// Naming a way proves nothing: the password is still checked, or the call is refused without a word about the account.
+func TestNamedWaySkipsNoPassword(t *testing.T) {
+	a := start(t, withPasswords)
+	ada := a.setProvider(1)
+	a.apply(ada, chat.Prove{}, chat.CreateSinglePassword{Hash: chat.InviteHash{1}})
+	a.wrong = true
+	for way := range chat.Way(20) {
+		call := signInCall(10+byte(way), way)
+		call.Command = chat.Login{Name: "ada", Token: chat.Token(call.Token)}
+		if r := a.call(call); r.Code != "E_BAD_PASSWORD" && r.Code != "E_BAD_PROOF" {
+			t.Errorf("way %d is answered %q", way, r.Code)
+		}
+	}
+}
+
+// An outage ends nothing and warns. The leader then goes on with the rotated token, and the provider's refusal ends the device.
+func TestRefreshThroughAnOutage(t *testing.T) {
+	a := start(t, withPasswords)
+	a.setProvider(1)
+	a.call(signInCall(3, chat.ByProvider))
+	for i, step := range []struct {
+		token  string
+		answer replica.RefreshDone
+		code   string
+	}{
+		{"first", replica.RefreshDone{Trouble: "no answer"}, ""},
+		{"first", replica.RefreshDone{Claims: chat.Claims{RefreshToken: "second"}}, ""},
+		{"second", replica.RefreshDone{Revoked: true}, "E_NO_SESSION"},
+	} {
+		a.wait(11 * time.Second)
+		if asked := a.provider.refreshes; len(asked) != i+1 || asked[i].Token != step.token {
+			t.Fatalf("step %d: asked were %+v", i, asked)
+		}
+		step.answer.ID = a.provider.refreshes[i].ID
+		a.step(step.answer)
+		if r := a.ask(device(3), replica.Whoami{}); r.Code != step.code || (a.m.ProviderTrouble() != "") != (i == 0) {
+			t.Errorf("step %d: the device gets %q, and the warning is %q", i, r.Code, a.m.ProviderTrouble())
+		}
+	}
+}
+
+// A restored cluster refreshes nothing until it is confirmed. Then it asks for a few accounts at a time, and failures hold up no others.
+func TestRefreshWaitsForConfirmRestore(t *testing.T) {
+	a := start(t, withPasswords)
+	a.setProvider(7)
+	for n := range byte(6) {
+		a.provider.answer.Claims.Subject = fmt.Sprint(n)
+		a.call(signInCall(10+n, chat.ByProvider))
+	}
+	if a.wait(11 * time.Second); len(a.provider.refreshes) != 0 || !strings.Contains(a.m.ProviderTrouble(), "confirm-restore") {
+		t.Fatalf("%d refreshes, and the warning is %q", len(a.provider.refreshes), a.m.ProviderTrouble())
+	}
+	a.operator(chat.ConfirmRestore{Epoch: 1})
+	if a.wait(time.Second); len(a.provider.refreshes) != 4 {
+		t.Fatalf("%d refreshes at once", len(a.provider.refreshes))
+	}
+	for _, r := range a.provider.refreshes {
+		a.step(replica.RefreshDone{ID: r.ID, Trouble: "no answer"})
+	}
+	if a.wait(time.Second); len(a.provider.refreshes) != 6 {
+		t.Errorf("%d refreshes in all", len(a.provider.refreshes))
+	}
+}
+
+// The leader ends a device at session-max, although nobody calls.
+func TestLeaderEndsOldSessions(t *testing.T) {
+	a := start(t, withPasswords)
+	ada := administrator(a)
+	a.operator(chat.Set{Name: "session-max", Value: "5s"})
+	a.wait(6 * time.Second)
+	if r := a.ask(ada, replica.Whoami{}); r.Code != "E_NO_SESSION" || r.Why != "the time limit for sessions" {
+		t.Errorf("answered %q %q", r.Code, r.Why)
+	}
+}

@@ -1,0 +1,59 @@
+package wire
+
+import (
+	"errors"
+
+	"parley/core/chat"
+)
+
+// MaxProof is how many bytes Secrets.Proof may have.
+const MaxProof = 16 << 10
+
+// signInRows is the part of callRows for signing in without a password.
+var signInRows = []*callRow{
+	call(
+		func(c chat.SignIn) *Call_SignIn {
+			return &Call_SignIn{&SignIn{Name: c.Name, Label: c.Label, Takeover: c.Takeover}}
+		},
+		func(w *Call) (chat.SignIn, error) {
+			m := w.GetSignIn()
+			return chat.SignIn{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(), Takeover: m.GetTakeover()}, nil
+		},
+		func(c chat.SignIn) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
+	),
+	call(
+		func(chat.Prove) *Call_Prove { return &Call_Prove{&FreshProof{}} },
+		func(*Call) (chat.Prove, error) { return chat.Prove{}, nil },
+		noTexts[chat.Prove],
+	),
+	call(
+		func(chat.LinkProvider) *Call_LinkProvider { return &Call_LinkProvider{&LinkProvider{}} },
+		func(*Call) (chat.LinkProvider, error) { return chat.LinkProvider{}, nil },
+		noTexts[chat.LinkProvider],
+	),
+	call(
+		func(c chat.Unlink) *Call_Unlink { return &Call_Unlink{&Unlink{Name: c.Name}} },
+		func(w *Call) (chat.Unlink, error) { return chat.Unlink{Name: w.GetUnlink().GetName()}, nil },
+		func(c chat.Unlink) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.ApproveDevice) *Call_ApproveDevice {
+			return &Call_ApproveDevice{&ApproveDevice{Code: c.Code.String()}}
+		},
+		func(w *Call) (chat.ApproveDevice, error) {
+			code, _ := chat.ParseApproval(w.GetApproveDevice().GetCode()) // a person has typed it, so the chat refuses it
+			return chat.ApproveDevice{Code: code}, nil
+		},
+		noTexts[chat.ApproveDevice],
+	),
+	call(
+		func(c chat.CreateSinglePassword) *Call_CreateSinglePassword {
+			return &Call_CreateSinglePassword{&CreateSinglePassword{Hash: clone(c.Hash[:])}}
+		},
+		func(w *Call) (c chat.CreateSinglePassword, err error) {
+			err = fillAll("hash of a password", c.Hash[:], w.GetCreateSinglePassword().GetHash())
+			return c, err
+		},
+		noTexts[chat.CreateSinglePassword],
+	),
+}
