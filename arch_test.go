@@ -35,7 +35,7 @@ type room struct {
 }
 
 const (
-	coreStd = `bytes cmp encoding/binary errors fmt hash hash/crc32 hash/fnv maps math/bits
+	coreStd = `bytes cmp encoding/base32 encoding/binary errors fmt hash hash/crc32 hash/fnv maps math/bits
 		slices sort strconv strings time unicode/utf8`
 	simStd = coreStd + ` bufio embed encoding/json io`
 

@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -21,7 +20,7 @@ type providerLink struct {
 	removed bool // the provider has ended the sign-in, and there was none since
 
 	token   string // for the next refresh; may be empty
-	version uint64 // index of the entry of the last sign-in or refresh
+	version uint64 // index of the entry that brought the token, or refreshed it
 	checked int64  // its cluster time
 }
 
@@ -71,7 +70,9 @@ func (s *State) link(at Stamp, a *account, subject string) {
 // renewLink notes that the provider has just accepted the person. Claims without a subject bring only a token.
 func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
 	l.matched, l.removed = l.matched || c.Subject != "" && s.provider.matches(c), false
-	l.token, l.version, l.checked = cmp.Or(strings.Clone(c.RefreshToken), l.token), at.Index, at.Time
+	if c.RefreshToken != "" { // otherwise a refresh of the old token may be under way, and its answer must still count
+		l.token, l.version, l.checked = strings.Clone(c.RefreshToken), at.Index, at.Time
+	}
 	s.links.put(s, l)
 }
 

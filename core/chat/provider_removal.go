@@ -15,7 +15,7 @@ type RefreshToken struct {
 	Account UID
 	Subject string
 	Token   string
-	Version uint64 // changes with each sign-in and refresh of the account
+	Version uint64 // changes with each refresh, and with each sign-in that brings a token
 	Due     int64  // cluster time
 }
 
@@ -32,7 +32,7 @@ func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 	}
 }
 
-// Refreshed is the leader's: the provider has answered a refresh. It does nothing if the account has signed in since.
+// Refreshed is the leader's: the provider has answered a refresh. It does nothing if a sign-in has brought another token since.
 type Refreshed struct {
 	Account      UID
 	TokenVersion uint64 // RefreshToken.Version
@@ -69,6 +69,7 @@ func (c Refreshed) apply(s *State, x execution) {
 	case c.Claims.Subject != "" && s.refuseIdentity(s.byUID(l.account), c.Claims) != OK:
 		s.removeByProvider(x, l, "is no longer in an allowed domain or group")
 	default:
+		c.Claims.RefreshToken = cmp.Or(c.Claims.RefreshToken, l.token)
 		s.renewLink(x.at, l, c.Claims)
 	}
 }

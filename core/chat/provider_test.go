@@ -206,6 +206,17 @@ func TestRemovalAtTheProvider(t *testing.T) {
 	}
 }
 
+// A sign-in without a refresh token does not cost the account the token that a refresh is just rotating.
+func TestRotationSurvivesASignInWithoutToken(t *testing.T) {
+	w, c := withProvider(t), employee("ada")
+	w.signIn("ada", c, OK)
+	rotation := w.refreshOf("ada")
+	rotation.Claims.RefreshToken, c.RefreshToken = "next", ""
+	w.signIn("phone", c, OK)
+	w.internal(rotation)
+	equal(t, "token", w.s.links[0].token, "next")
+}
+
 // A logout ends the devices of its session, with the terminals that they approved, and none that came later.
 func TestBackChannelLogout(t *testing.T) {
 	w := withProvider(t)
