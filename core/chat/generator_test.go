@@ -128,6 +128,7 @@ func (g *generator) give(from DeviceID, cmd Command) {
 	case err != nil, info.Level > g.at.Level, !g.erases && erasesInBulk(cmd):
 		return
 	case info.From == FromLeader:
+		from = DeviceID{} // its entry names no device, which Sound would take for the author's
 		g.internal(cmd)
 	case info.From.Any(FromOperators) && (g.draw(2) == 0 || !info.From.Any(FromClients)):
 		g.internal(ByOperator{Seq: g.s.OperatorSeq() + 1, Command: cmd})
