@@ -46,6 +46,8 @@ type Outside struct {
 	// KeysInherited says that the restore is not confirmed, with or without a domain. The cluster then revokes no keys, which may be
 	// the ancestor's even under another name, and deletes none of the ancestor's backups. It is false below level Teams.
 	KeysInherited bool
+
+	ProviderInherited bool // it renews no company sign-ins: that would spend the ancestor's refresh tokens
 }
 
 // ReadOutside asks the server that runs in dir.
@@ -56,7 +58,7 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	}
 	r, err := askPage(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
-	return Outside{b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(), r.GetKeysInherited()}, err
+	return Outside{b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(), r.GetKeysInherited(), r.GetProviderInherited()}, err
 }
 
 // Outside implements the wire's Admin.
@@ -67,6 +69,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		b := s.Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
+		r.ProviderInherited = s.Provider().Issuer != "" && s.Provider().Epoch != a.server.home.Epoch
 		if d := s.Domain(); d != nil {
 			r.Domain, r.DomainInherited = d.Name, d.Inherited(a.server.home.fork())
 		}

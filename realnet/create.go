@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"parley/internal/openid"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
 )
@@ -146,7 +147,7 @@ func removeDraftsCopies(dir string) error {
 // bucketKeyName is the file in which operators put the key for buckets, often before they make the server.
 const bucketKeyName = "bucket-credentials"
 
-// mustBeEmpty allows what a file system has in its root, the key for buckets or of a join that did not finish, and an empty folder of files.
+// mustBeEmpty allows what a file system has in its root, the client secret, the key for buckets or of a join that did not finish, and an empty folder of files.
 func mustBeEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -157,7 +158,7 @@ func mustBeEmpty(dir string) error {
 			if err := mustHaveNoFiles(datadir.FilesPath(dir)); err != nil {
 				return err
 			}
-		} else if e.Name() != datadir.LostAndFound && e.Name() != bucketKeyName && !strings.HasPrefix(e.Name(), joinKeyName) {
+		} else if e.Name() != datadir.LostAndFound && e.Name() != bucketKeyName && e.Name() != openid.SecretFile && !strings.HasPrefix(e.Name(), joinKeyName) {
 			return fmt.Errorf("%s: %w: %s", dir, ErrExists, e.Name())
 		}
 	}

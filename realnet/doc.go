@@ -11,6 +11,7 @@
 //	          store keeper ──┼──► inbox ──► loop (Step) ┼──► store keeper
 //	          row readers ───┤                          ├──► row readers
 //	          file jobs ─────┤                          ├──► file jobs
+//	          provider jobs ─┤                          ├──► provider jobs
 //	          password pool ─┘                          └──► password pool
 //
 // One goroutine, the loop, owns the replica. It takes all that has gathered in its inbox, gives it to

@@ -125,6 +125,7 @@ func passwordAnswer(job passwordJob, ok bool, hash string) replica.Input {
 // close ends what the loop began.
 func (l *loop) close() {
 	l.files.close()
+	l.provider.close()
 	l.notifier.close()
 	l.passwords.close()
 	l.readers.close()
@@ -432,6 +433,7 @@ func (l *loop) handOut() {
 	for _, job := range o.FileJobs {
 		l.files.start(job)
 	}
+	l.handOutToProvider()
 	l.notifier.handOut(o)
 	l.handOutPasswords()
 	l.handOutMatches()

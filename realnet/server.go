@@ -158,6 +158,7 @@ type Server struct {
 	pages     *pages.Directory
 	certs     *certs.Cluster
 	bucket    bucketWatch
+	provider  *providerWorkers
 	pauses    *pause.Watch
 
 	inputLog      bool        // it has begun one, which may have ended since
@@ -232,6 +233,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	s.pages, s.certs = openPages(s), newCerts(s)
 	s.pauses = pause.NewWatch(filepath.Join(cfg.Dir, "pauses"), s.log, pause.Tracing{AfterPause: cfg.TracePauses, Always: cfg.RecordPauses})
 	s.bucket.init()
+	s.provider = newProviderWorkers(s)
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)
 	s.lineage = newLineage(s)
@@ -334,6 +336,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { s.files.run(dialing) })
 	helpers.Go(func() { s.watchBucket(dialing) })
+	helpers.Go(func() { s.provider.watchSecret(dialing) })
 	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.pauses.Run(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })

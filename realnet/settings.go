@@ -21,6 +21,7 @@ func (s *Server) noteSettings() {
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(), s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
+	s.provider.use(s.machine.Chat().Provider())
 }
 
 // BackupRecipient is chat.State.BackupRecipient, as far as this server has applied the log.

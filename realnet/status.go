@@ -63,6 +63,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.PageTaken, _ = l.pageTaken.Load().(string)
 	reply.PageAddress = l.pages.View().Own().GetAddress()
 	l.certs.Describe(reply)
+	l.describeProvider(reply)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

@@ -136,6 +136,16 @@ func TestFileTables(t *testing.T) {
 	}
 }
 
+// The benchmark of sign-ins fills both rows. It fails unless all get in while the provider answers, and none while it is silent.
+func TestSignInTable(t *testing.T) {
+	tier.Nightly(t, "signin")
+	var out strings.Builder
+	err := run(t.Context(), strings.Fields("--start 3 --connections 2 --rate 20 --sign-ins 20 --rounds 1 --warmup 10ms --timeout 2m"), &out)
+	if err != nil || strings.Count(out.String(), "\n| 20 | ") != 2 {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
+
 // Each benchmark of Web Push fills the rows of its table. It fails unless each device can decrypt its notifications.
 func TestPushTables(t *testing.T) {
 	tier.Nightly(t, "servers")

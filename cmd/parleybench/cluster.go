@@ -48,7 +48,7 @@ func startCluster(o *options) (_ *cluster, err error) {
 		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
 	}
 	settings := chat.DefaultSettings()
-	settings.OpenAuth, settings.SendPerSec, settings.MaxQueue = true, 0, 1_000_000
+	settings.OpenAuth, settings.SendPerSec, settings.MaxQueue = o.signIns == 0, 0, 1_000_000
 	settings.MultiLogin, settings.MaxDevices = o.busy > 0 || o.push != "" || o.erase != nil || o.floods != nil, mostDevices
 	settings.MaxFile = int64(o.fileMiB) << 20
 	birth, err := realnet.NewBirth("bench", members, settings)
@@ -63,7 +63,7 @@ func startCluster(o *options) (_ *cluster, err error) {
 		if err := realnet.CreateHome(p.dir, realnet.Home{Birth: birth, ID: m.ID, Listen: p.listen}, nil); err != nil {
 			return nil, err
 		}
-		if o.files == "memory" || o.workday || o.distanceMs > 0 {
+		if o.files == "memory" || o.workday || o.signIns > 0 || o.distanceMs > 0 {
 			if err := writeCertificate(certificateOf(p.dir)); err != nil {
 				return nil, err
 			}

@@ -4,6 +4,7 @@
 // with --push notifications (push.go), with --erase and --retention erasure (erase.go, erase_disk.go), and with --import imports (import.go).
 // parleybench people measures a working day in the page (people.go), and with --flood one account at its limits (flood.go).
 // With --distance the servers stand in different data centres (distance.go).
+// --sign-ins measures company sign-in (sign_ins.go).
 //
 // Each connection is an account with a device of its own. So many share a stream and its TCP connection
 // (--share), as clients of a program do that serves many people; with --share 1 all are programs of their

@@ -59,6 +59,8 @@ type options struct {
 	serviceMs int
 	serverEnv []string // added to the servers' environment; no flag
 
+	signIns int // at once, with a company's account; 0: none
+
 	// Erasure.
 	erase      []string        // keys of erasures; nil: none
 	retention  time.Duration   // 0: none
@@ -191,7 +193,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.list(f, &o.uploads, "uploads", 0, 32, "with --files latency: `LIST` unmeasured accounts upload all the time")
 	o.list(f, &o.storedFiles, "stored-files", 0, 1_000_000, "with --files start: store `LIST` small files first")
 	f.StringVar(&o.seaweedfs, "seaweedfs", "", "with --files upload: also store the file in a SeaweedFS, run by `PROGRAM`, such as weed")
-	f.IntVar(&o.rounds, "rounds", 7, "with --files upload or start, and --push: measure `N` times")
+	f.IntVar(&o.rounds, "rounds", 7, "with --files upload or start, --push and --sign-ins: measure `N` times")
 
 	f.StringVar(&o.push, "push", "", "with --start: print a table on Web Push, of `KIND` channel or silent")
 	o.people = 1000
@@ -201,6 +203,8 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
 	f.Func("flood", "with people, --connections and --rate: one account repeats each of `KINDS` of command, or all, in the largest room", o.setFloods)
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
+
+	o.list(f, &o.signIns, "sign-ins", 1, 250, "with --start and --rate: print a table on `LIST` company sign-ins at once")
 
 	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
 		o.erase = strings.Split(s, ",")
@@ -289,6 +293,8 @@ func (o *options) check() error {
 		{o.erase != nil && o.messages == 0, "--erase: say how many, with --messages"},
 		{o.imports > 0 && (o.start == 0 || o.rate == 0), "--import needs --start and --rate"},
 		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
+		{o.signIns > 0 && (o.start == 0 || o.rate == 0), "--sign-ins needs --start and --rate"},
+		{o.signIns > 0 && (o.workday || erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "--sign-ins only prints its table"},
 		{o.workday && (o.start != 3 || o.people < 15), "people needs three servers, and 15 people or more"},
 		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
 		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},

@@ -66,6 +66,8 @@ func (o *options) table() tableBenchmark {
 		return peopleBenchmark
 	case o.push != "":
 		return pushBenchmarks[o.push]
+	case o.signIns > 0:
+		return signInBenchmark
 	case o.erase != nil:
 		return eraseBenchmark
 	case o.retention != 0:

@@ -51,7 +51,7 @@ var groups = []struct {
 }{
 	{"Running servers:", commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.Command}},
 	{"The cluster:", commands{status.Command, status.HealthCommand, admin.MembersCommand, admin.LeadCommand, admin.SetCommand,
-		setup.DomainCommand, admin.UpgradeCommand}},
+		setup.DomainCommand, admin.SSOCommand, admin.UpgradeCommand}},
 	{"People and rooms:", commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
 	{"Backups and data:", commands{storage.BackupCommand, storage.ConfirmRestoreCommand, storage.FilesCommand, slack.ImportCommand,
 		slack.ExportCommand}},
@@ -116,7 +116,7 @@ func findsData(root *cobra.Command) {
 		"log inspect":     cli.FindServer,
 		"verify":          cli.FindServer,
 	}
-	for name := range strings.FieldsSeq("bot confirm-restore domain export files import invite lead members retention room set upgrade user") {
+	for name := range strings.FieldsSeq("bot confirm-restore domain export files import invite lead members retention room set sso upgrade user") {
 		finders[name] = cli.FindCluster
 	}
 	for path, find := range finders {

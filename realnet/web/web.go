@@ -23,6 +23,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/internal/openid"
 	"parley/realnet"
 	"parley/realnet/internal/pages"
 )
@@ -238,6 +239,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET /api/cluster", h.cluster)
 	h.routes.HandleFunc("POST "+hooksPath+"{token...}", h.hook)
 	h.routes.HandleFunc("GET "+hooksPath, explainHook)
+	h.routes.HandleFunc("POST "+openid.LogoutPath, h.providerLogout)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, g.Keys().Invitation(nil))
 	})

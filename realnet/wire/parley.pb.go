@@ -14705,16 +14705,17 @@ func (*OutsideRequest) Descriptor() ([]byte, []int) {
 }
 
 type OutsideReply struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Bucket          string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`                                 // its URL; empty: there is none
-	BucketFolder    string                 `protobuf:"bytes,2,opt,name=bucket_folder,json=bucketFolder,proto3" json:"bucket_folder,omitempty"` // empty: there never was a bucket
-	BucketEpoch     uint64                 `protobuf:"varint,3,opt,name=bucket_epoch,json=bucketEpoch,proto3" json:"bucket_epoch,omitempty"`   // of the cluster that may write there
-	Domain          string                 `protobuf:"bytes,4,opt,name=domain,proto3" json:"domain,omitempty"`
-	DomainInherited bool                   `protobuf:"varint,5,opt,name=domain_inherited,json=domainInherited,proto3" json:"domain_inherited,omitempty"`
-	KeysInherited   bool                   `protobuf:"varint,130,opt,name=keys_inherited,json=keysInherited,proto3" json:"keys_inherited,omitempty"` // the domain's keys may be the ancestor's, even under another name
-	PushInherited   bool                   `protobuf:"varint,250,opt,name=push_inherited,json=pushInherited,proto3" json:"push_inherited,omitempty"` // it sends no notifications until the restore is confirmed
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Bucket            string                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`                                 // its URL; empty: there is none
+	BucketFolder      string                 `protobuf:"bytes,2,opt,name=bucket_folder,json=bucketFolder,proto3" json:"bucket_folder,omitempty"` // empty: there never was a bucket
+	BucketEpoch       uint64                 `protobuf:"varint,3,opt,name=bucket_epoch,json=bucketEpoch,proto3" json:"bucket_epoch,omitempty"`   // of the cluster that may write there
+	Domain            string                 `protobuf:"bytes,4,opt,name=domain,proto3" json:"domain,omitempty"`
+	DomainInherited   bool                   `protobuf:"varint,5,opt,name=domain_inherited,json=domainInherited,proto3" json:"domain_inherited,omitempty"`
+	KeysInherited     bool                   `protobuf:"varint,130,opt,name=keys_inherited,json=keysInherited,proto3" json:"keys_inherited,omitempty"`             // the domain's keys may be the ancestor's, even under another name
+	PushInherited     bool                   `protobuf:"varint,250,opt,name=push_inherited,json=pushInherited,proto3" json:"push_inherited,omitempty"`             // it sends no notifications until the restore is confirmed
+	ProviderInherited bool                   `protobuf:"varint,180,opt,name=provider_inherited,json=providerInherited,proto3" json:"provider_inherited,omitempty"` // nor does it renew company sign-ins
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *OutsideReply) Reset() {
@@ -14796,6 +14797,259 @@ func (x *OutsideReply) GetPushInherited() bool {
 	return false
 }
 
+func (x *OutsideReply) GetProviderInherited() bool {
+	if x != nil {
+		return x.ProviderInherited
+	}
+	return false
+}
+
+// ProviderRequest has at most one of check, challenge and proof.
+type ProviderRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Check         []byte                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"` // an encoded chat.SetProvider, to be tried with secret
+	Secret        string                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	Challenge     string                 `protobuf:"bytes,3,opt,name=challenge,proto3" json:"challenge,omitempty"` // with state: begins a trial sign-in
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	Proof         string                 `protobuf:"bytes,5,opt,name=proof,proto3" json:"proof,omitempty"` // ends it; as in Call
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProviderRequest) Reset() {
+	*x = ProviderRequest{}
+	mi := &file_parley_proto_msgTypes[168]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProviderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProviderRequest) ProtoMessage() {}
+
+func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[168]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
+func (*ProviderRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{168}
+}
+
+func (x *ProviderRequest) GetCheck() []byte {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
+func (x *ProviderRequest) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *ProviderRequest) GetChallenge() string {
+	if x != nil {
+		return x.Challenge
+	}
+	return ""
+}
+
+func (x *ProviderRequest) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ProviderRequest) GetProof() string {
+	if x != nil {
+		return x.Proof
+	}
+	return ""
+}
+
+type ProviderReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Provider      []byte                 `protobuf:"bytes,1,opt,name=provider,proto3" json:"provider,omitempty"`                    // the one in force, as an encoded chat.SetProvider
+	LockedOut     []string               `protobuf:"bytes,2,rep,name=locked_out,json=lockedOut,proto3" json:"locked_out,omitempty"` // the people who have no way in without it
+	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`                      // why the check or the trial has failed
+	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`                      // at which the trial begins
+	SignIn        *TrialVerdict          `protobuf:"bytes,5,opt,name=sign_in,json=signIn,proto3" json:"sign_in,omitempty"`
+	Refresh       *TrialVerdict          `protobuf:"bytes,6,opt,name=refresh,proto3" json:"refresh,omitempty"` // absent without a refresh token
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProviderReply) Reset() {
+	*x = ProviderReply{}
+	mi := &file_parley_proto_msgTypes[169]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProviderReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProviderReply) ProtoMessage() {}
+
+func (x *ProviderReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[169]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
+func (*ProviderReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{169}
+}
+
+func (x *ProviderReply) GetProvider() []byte {
+	if x != nil {
+		return x.Provider
+	}
+	return nil
+}
+
+func (x *ProviderReply) GetLockedOut() []string {
+	if x != nil {
+		return x.LockedOut
+	}
+	return nil
+}
+
+func (x *ProviderReply) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *ProviderReply) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *ProviderReply) GetSignIn() *TrialVerdict {
+	if x != nil {
+		return x.SignIn
+	}
+	return nil
+}
+
+func (x *ProviderReply) GetRefresh() *TrialVerdict {
+	if x != nil {
+		return x.Refresh
+	}
+	return nil
+}
+
+// TrialVerdict is a chat.Verdict, with what the provider has said.
+type TrialVerdict struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Claims        []byte                 `protobuf:"bytes,1,opt,name=claims,proto3" json:"claims,omitempty"` // a JSON object
+	Doubts        []string               `protobuf:"bytes,2,rep,name=doubts,proto3" json:"doubts,omitempty"`
+	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	Account       string                 `protobuf:"bytes,4,opt,name=account,proto3" json:"account,omitempty"`
+	Linked        bool                   `protobuf:"varint,5,opt,name=linked,proto3" json:"linked,omitempty"`
+	New           bool                   `protobuf:"varint,6,opt,name=new,proto3" json:"new,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrialVerdict) Reset() {
+	*x = TrialVerdict{}
+	mi := &file_parley_proto_msgTypes[170]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrialVerdict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrialVerdict) ProtoMessage() {}
+
+func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[170]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
+func (*TrialVerdict) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{170}
+}
+
+func (x *TrialVerdict) GetClaims() []byte {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
+func (x *TrialVerdict) GetDoubts() []string {
+	if x != nil {
+		return x.Doubts
+	}
+	return nil
+}
+
+func (x *TrialVerdict) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *TrialVerdict) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *TrialVerdict) GetLinked() bool {
+	if x != nil {
+		return x.Linked
+	}
+	return false
+}
+
+func (x *TrialVerdict) GetNew() bool {
+	if x != nil {
+		return x.New
+	}
+	return false
+}
+
 type NotifySettings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PausedUntil   int64                  `protobuf:"varint,1,opt,name=paused_until,json=pausedUntil,proto3" json:"paused_until,omitempty"` // Unix milliseconds; 0: not paused; 2^53-1: until the pause is ended
@@ -14811,7 +15065,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14823,7 +15077,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14836,7 +15090,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -14898,7 +15152,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14910,7 +15164,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14923,7 +15177,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -14950,7 +15204,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14962,7 +15216,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14975,7 +15229,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -15001,7 +15255,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15013,7 +15267,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15026,7 +15280,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -15043,7 +15297,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15055,7 +15309,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15068,7 +15322,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -15114,7 +15368,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15126,7 +15380,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15139,7 +15393,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 type ShowNotify struct {
@@ -15150,7 +15404,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15162,7 +15416,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15175,7 +15429,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -15187,7 +15441,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15199,7 +15453,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15212,7 +15466,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 type NotifyState struct {
@@ -15230,7 +15484,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15242,7 +15496,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15255,7 +15509,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -15317,7 +15571,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15329,7 +15583,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15342,7 +15596,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -15371,7 +15625,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15383,7 +15637,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15396,7 +15650,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -15443,7 +15697,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15455,7 +15709,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15468,7 +15722,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -15530,7 +15784,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15542,7 +15796,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15555,7 +15809,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -15583,7 +15837,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15595,7 +15849,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15608,7 +15862,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -15642,7 +15896,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15654,7 +15908,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15667,7 +15921,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -15694,7 +15948,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15706,7 +15960,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15719,7 +15973,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -15746,7 +16000,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15758,7 +16012,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15771,7 +16025,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 type EraseUser struct {
@@ -15784,7 +16038,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15796,7 +16050,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15809,7 +16063,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *EraseUser) GetName() string {
@@ -15837,7 +16091,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15849,7 +16103,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15862,7 +16116,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -15895,7 +16149,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15907,7 +16161,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15920,7 +16174,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -15943,7 +16197,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15955,7 +16209,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15968,7 +16222,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -16016,7 +16270,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16028,7 +16282,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16041,7 +16295,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -16071,7 +16325,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16083,7 +16337,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16096,7 +16350,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -16152,7 +16406,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16164,7 +16418,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16177,7 +16431,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -16259,7 +16513,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16271,7 +16525,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16284,7 +16538,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -16305,7 +16559,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16317,7 +16571,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16330,7 +16584,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -16367,7 +16621,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16379,7 +16633,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16392,7 +16646,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -16440,7 +16694,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16452,7 +16706,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16465,7 +16719,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -16492,7 +16746,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16504,7 +16758,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16517,7 +16771,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -16547,7 +16801,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16559,7 +16813,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16572,7 +16826,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -16632,7 +16886,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16644,7 +16898,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16657,7 +16911,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -16756,7 +17010,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16768,7 +17022,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16781,7 +17035,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -16814,7 +17068,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16826,7 +17080,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16839,7 +17093,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -16858,7 +17112,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16870,7 +17124,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16883,7 +17137,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -16902,7 +17156,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16914,7 +17168,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16927,7 +17181,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -16954,7 +17208,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16966,7 +17220,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16979,7 +17233,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -17056,7 +17310,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17068,7 +17322,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17081,7 +17335,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -17113,7 +17367,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17125,7 +17379,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17138,7 +17392,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Offboard) GetName() string {
@@ -17192,7 +17446,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17204,7 +17458,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17217,7 +17471,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -17252,7 +17506,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17264,7 +17518,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17277,7 +17531,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -17403,7 +17657,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17415,7 +17669,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17428,7 +17682,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *CreateBot) GetName() string {
@@ -17455,7 +17709,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17467,7 +17721,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17480,7 +17734,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -17508,7 +17762,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17520,7 +17774,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17533,7 +17787,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -17558,7 +17812,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17570,7 +17824,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17583,7 +17837,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 type ImportSiteReply struct {
@@ -17595,7 +17849,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17607,7 +17861,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17620,7 +17874,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -17640,7 +17894,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17652,7 +17906,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17665,7 +17919,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -17691,7 +17945,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17703,7 +17957,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17716,7 +17970,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -17735,7 +17989,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17747,7 +18001,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17760,7 +18014,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -17783,7 +18037,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17795,7 +18049,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17808,7 +18062,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -18967,7 +19221,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05write\x18\x02 \x01(\bR\x05write\"*\n" +
 	"\x0eTryBucketReply\x12\x18\n" +
 	"\aproblem\x18\x01 \x01(\tR\aproblem\"\x10\n" +
-	"\x0eOutsideRequest\"\x81\x02\n" +
+	"\x0eOutsideRequest\"\xb1\x02\n" +
 	"\fOutsideReply\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12#\n" +
 	"\rbucket_folder\x18\x02 \x01(\tR\fbucketFolder\x12!\n" +
@@ -18975,7 +19229,29 @@ const file_parley_proto_rawDesc = "" +
 	"\x06domain\x18\x04 \x01(\tR\x06domain\x12)\n" +
 	"\x10domain_inherited\x18\x05 \x01(\bR\x0fdomainInherited\x12&\n" +
 	"\x0ekeys_inherited\x18\x82\x01 \x01(\bR\rkeysInherited\x12&\n" +
-	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\"\xdd\x01\n" +
+	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\x12.\n" +
+	"\x12provider_inherited\x18\xb4\x01 \x01(\bR\x11providerInherited\"\x89\x01\n" +
+	"\x0fProviderRequest\x12\x14\n" +
+	"\x05check\x18\x01 \x01(\fR\x05check\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x1c\n" +
+	"\tchallenge\x18\x03 \x01(\tR\tchallenge\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\tR\x05state\x12\x14\n" +
+	"\x05proof\x18\x05 \x01(\tR\x05proof\"\xe3\x01\n" +
+	"\rProviderReply\x12\x1a\n" +
+	"\bprovider\x18\x01 \x01(\fR\bprovider\x12\x1d\n" +
+	"\n" +
+	"locked_out\x18\x02 \x03(\tR\tlockedOut\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x18\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x120\n" +
+	"\asign_in\x18\x05 \x01(\v2\x17.parley.v1.TrialVerdictR\x06signIn\x121\n" +
+	"\arefresh\x18\x06 \x01(\v2\x17.parley.v1.TrialVerdictR\arefresh\"\x96\x01\n" +
+	"\fTrialVerdict\x12\x16\n" +
+	"\x06claims\x18\x01 \x01(\fR\x06claims\x12\x16\n" +
+	"\x06doubts\x18\x02 \x03(\tR\x06doubts\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\x12\x18\n" +
+	"\aaccount\x18\x04 \x01(\tR\aaccount\x12\x16\n" +
+	"\x06linked\x18\x05 \x01(\bR\x06linked\x12\x10\n" +
+	"\x03new\x18\x06 \x01(\bR\x03new\"\xdd\x01\n" +
 	"\x0eNotifySettings\x12!\n" +
 	"\fpaused_until\x18\x01 \x01(\x03R\vpausedUntil\x12\x1d\n" +
 	"\n" +
@@ -19321,8 +19597,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xc7\n" +
-	"\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\x89\v\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
@@ -19340,7 +19615,8 @@ const file_parley_proto_rawDesc = "" +
 	"CheckFiles\x12\x1c.parley.v1.CheckFilesRequest\x1a\x16.parley.v1.CheckedFile0\x01\x12C\n" +
 	"\tTryBucket\x12\x1b.parley.v1.TryBucketRequest\x1a\x19.parley.v1.TryBucketReply\x12=\n" +
 	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReply\x12L\n" +
-	"\fRevokeDomain\x12\x1e.parley.v1.RevokeDomainRequest\x1a\x1c.parley.v1.RevokeDomainReply\x126\n" +
+	"\fRevokeDomain\x12\x1e.parley.v1.RevokeDomainRequest\x1a\x1c.parley.v1.RevokeDomainReply\x12@\n" +
+	"\bProvider\x12\x1a.parley.v1.ProviderRequest\x1a\x18.parley.v1.ProviderReply\x126\n" +
 	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x12F\n" +
 	"\n" +
 	"ImportSite\x12\x1c.parley.v1.ImportSiteRequest\x1a\x1a.parley.v1.ImportSiteReply\x12:\n" +
@@ -19363,7 +19639,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 217)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 220)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -19546,55 +19822,58 @@ var file_parley_proto_goTypes = []any{
 	(*TryBucketReply)(nil),       // 178: parley.v1.TryBucketReply
 	(*OutsideRequest)(nil),       // 179: parley.v1.OutsideRequest
 	(*OutsideReply)(nil),         // 180: parley.v1.OutsideReply
-	(*NotifySettings)(nil),       // 181: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 182: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 183: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 184: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 185: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 186: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 187: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 188: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 189: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 190: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 191: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 192: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 193: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 194: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 195: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 196: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 197: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 198: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 199: parley.v1.SetRetention
-	(*ListErased)(nil),           // 200: parley.v1.ListErased
-	(*ErasedList)(nil),           // 201: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 202: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 203: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 204: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 205: parley.v1.ListReports
-	(*ReportList)(nil),           // 206: parley.v1.ReportList
-	(*Report)(nil),               // 207: parley.v1.Report
-	(*ListActions)(nil),          // 208: parley.v1.ListActions
-	(*ActionList)(nil),           // 209: parley.v1.ActionList
-	(*Action)(nil),               // 210: parley.v1.Action
-	(*ErasureStatus)(nil),        // 211: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 212: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 213: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 214: parley.v1.ListHooks
-	(*HookList)(nil),             // 215: parley.v1.HookList
-	(*Hook)(nil),                 // 216: parley.v1.Hook
-	(*TakeHook)(nil),             // 217: parley.v1.TakeHook
-	(*Offboard)(nil),             // 218: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 219: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 220: parley.v1.Belongings
-	(*CreateBot)(nil),            // 221: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 222: parley.v1.SetBotToken
-	(*Relay)(nil),                // 223: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 224: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 225: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 226: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 227: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 228: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 229: parley.v1.PostCounts
+	(*ProviderRequest)(nil),      // 181: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 182: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 183: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 184: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 185: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 186: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 187: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 188: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 189: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 190: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 191: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 192: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 193: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 194: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 195: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 196: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 197: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 198: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 199: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 200: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 201: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 202: parley.v1.SetRetention
+	(*ListErased)(nil),           // 203: parley.v1.ListErased
+	(*ErasedList)(nil),           // 204: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 205: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 206: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 207: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 208: parley.v1.ListReports
+	(*ReportList)(nil),           // 209: parley.v1.ReportList
+	(*Report)(nil),               // 210: parley.v1.Report
+	(*ListActions)(nil),          // 211: parley.v1.ListActions
+	(*ActionList)(nil),           // 212: parley.v1.ActionList
+	(*Action)(nil),               // 213: parley.v1.Action
+	(*ErasureStatus)(nil),        // 214: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 215: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 216: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 217: parley.v1.ListHooks
+	(*HookList)(nil),             // 218: parley.v1.HookList
+	(*Hook)(nil),                 // 219: parley.v1.Hook
+	(*TakeHook)(nil),             // 220: parley.v1.TakeHook
+	(*Offboard)(nil),             // 221: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 222: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 223: parley.v1.Belongings
+	(*CreateBot)(nil),            // 224: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 225: parley.v1.SetBotToken
+	(*Relay)(nil),                // 226: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 227: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 228: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 229: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 230: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 231: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 232: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -19623,7 +19902,7 @@ var file_parley_proto_depIdxs = []int32{
 	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	121, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
 	169, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	223, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	226, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
 	38,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
@@ -19697,32 +19976,32 @@ var file_parley_proto_depIdxs = []int32{
 	113, // 97: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
 	160, // 98: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
 	161, // 99: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	182, // 100: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	183, // 101: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	184, // 102: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	185, // 103: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	186, // 104: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	187, // 105: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	188, // 106: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	193, // 107: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	194, // 108: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	195, // 109: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	196, // 110: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	198, // 111: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	199, // 112: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	200, // 113: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	203, // 114: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	205, // 115: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	208, // 116: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	197, // 117: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	212, // 118: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	213, // 119: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	214, // 120: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	221, // 121: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	222, // 122: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	218, // 123: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	217, // 124: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	219, // 125: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	185, // 100: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	186, // 101: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	187, // 102: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	188, // 103: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	189, // 104: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	190, // 105: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	191, // 106: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	196, // 107: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	197, // 108: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	198, // 109: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	199, // 110: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	201, // 111: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	202, // 112: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	203, // 113: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	206, // 114: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	208, // 115: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	211, // 116: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	200, // 117: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	215, // 118: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	216, // 119: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	217, // 120: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	224, // 121: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	225, // 122: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	221, // 123: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	220, // 124: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	222, // 125: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
 	2,   // 126: parley.v1.Send.placement:type_name -> parley.v1.Placement
 	70,  // 127: parley.v1.Found.hits:type_name -> parley.v1.Hit
 	138, // 128: parley.v1.Hit.message:type_name -> parley.v1.Message
@@ -19776,13 +20055,13 @@ var file_parley_proto_depIdxs = []int32{
 	30,  // 176: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
 	114, // 177: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	118, // 178: parley.v1.Reply.people:type_name -> parley.v1.People
-	189, // 179: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	201, // 180: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	204, // 181: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	206, // 182: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	209, // 183: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	215, // 184: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	220, // 185: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	192, // 179: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	204, // 180: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	207, // 181: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	209, // 182: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	212, // 183: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	218, // 184: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	223, // 185: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
 	138, // 186: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 187: parley.v1.Message.placement:type_name -> parley.v1.Placement
 	122, // 188: parley.v1.Message.activity:type_name -> parley.v1.Activity
@@ -19802,9 +20081,9 @@ var file_parley_proto_depIdxs = []int32{
 	145, // 202: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
 	150, // 203: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
 	171, // 204: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	191, // 205: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	211, // 206: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	229, // 207: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	194, // 205: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	214, // 206: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	232, // 207: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
 	149, // 208: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
 	146, // 209: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
 	158, // 210: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
@@ -19823,92 +20102,96 @@ var file_parley_proto_depIdxs = []int32{
 	170, // 223: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
 	173, // 224: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
 	159, // 225: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	181, // 226: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	94,  // 227: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	11,  // 228: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	181, // 229: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	190, // 230: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	11,  // 231: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	192, // 232: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	94,  // 233: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	94,  // 234: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	94,  // 235: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	202, // 236: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	12,  // 237: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	170, // 238: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	207, // 239: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	70,  // 240: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	210, // 241: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	94,  // 242: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	94,  // 243: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	216, // 244: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	93,  // 245: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	216, // 246: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	84,  // 247: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	87,  // 248: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	15,  // 249: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	20,  // 250: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	167, // 251: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	13,  // 252: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	47,  // 253: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	143, // 254: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	163, // 255: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	165, // 256: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	154, // 257: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	29,  // 258: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	32,  // 259: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	82,  // 260: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	85,  // 261: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	219, // 262: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	91,  // 263: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	155, // 264: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	28,  // 265: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	22,  // 266: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	174, // 267: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	175, // 268: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	177, // 269: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	179, // 270: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	147, // 271: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	203, // 272: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	224, // 273: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	228, // 274: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	226, // 275: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	163, // 276: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	165, // 277: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	15,  // 278: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	21,  // 279: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	168, // 280: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	14,  // 281: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	128, // 282: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	144, // 283: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	164, // 284: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	166, // 285: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	157, // 286: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	30,  // 287: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	33,  // 288: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	83,  // 289: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	133, // 290: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	133, // 291: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	92,  // 292: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	156, // 293: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	133, // 294: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	19,  // 295: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	172, // 296: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	176, // 297: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	178, // 298: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	180, // 299: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	148, // 300: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	133, // 301: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	225, // 302: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	133, // 303: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	227, // 304: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	164, // 305: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	166, // 306: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	278, // [278:307] is the sub-list for method output_type
-	249, // [249:278] is the sub-list for method input_type
-	249, // [249:249] is the sub-list for extension type_name
-	249, // [249:249] is the sub-list for extension extendee
-	0,   // [0:249] is the sub-list for field type_name
+	183, // 226: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	183, // 227: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	184, // 228: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	94,  // 229: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	11,  // 230: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	184, // 231: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	193, // 232: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	11,  // 233: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	195, // 234: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	94,  // 235: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	94,  // 236: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	94,  // 237: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	205, // 238: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	12,  // 239: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	170, // 240: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	210, // 241: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	70,  // 242: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	213, // 243: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	94,  // 244: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	94,  // 245: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	219, // 246: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	93,  // 247: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	219, // 248: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	84,  // 249: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	87,  // 250: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	15,  // 251: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	20,  // 252: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	167, // 253: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	13,  // 254: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	47,  // 255: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	143, // 256: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	163, // 257: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	165, // 258: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	154, // 259: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	29,  // 260: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	32,  // 261: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	82,  // 262: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	85,  // 263: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	222, // 264: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	91,  // 265: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	155, // 266: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	28,  // 267: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	22,  // 268: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	174, // 269: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	175, // 270: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	177, // 271: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	179, // 272: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	147, // 273: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	181, // 274: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	206, // 275: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	227, // 276: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	231, // 277: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	229, // 278: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	163, // 279: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	165, // 280: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	15,  // 281: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	21,  // 282: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	168, // 283: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	14,  // 284: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	128, // 285: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	144, // 286: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	164, // 287: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	166, // 288: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	157, // 289: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	30,  // 290: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	33,  // 291: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	83,  // 292: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	133, // 293: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	133, // 294: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	92,  // 295: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	156, // 296: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	133, // 297: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	19,  // 298: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	172, // 299: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	176, // 300: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	178, // 301: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	180, // 302: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	148, // 303: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	182, // 304: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	133, // 305: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	228, // 306: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	133, // 307: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	230, // 308: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	164, // 309: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	166, // 310: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	281, // [281:311] is the sub-list for method output_type
+	251, // [251:281] is the sub-list for method input_type
+	251, // [251:251] is the sub-list for extension type_name
+	251, // [251:251] is the sub-list for extension extendee
+	0,   // [0:251] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -20025,7 +20308,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   217,
+			NumMessages:   220,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

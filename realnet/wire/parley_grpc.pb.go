@@ -642,6 +642,7 @@ const (
 	Admin_TryBucket_FullMethodName      = "/parley.v1.Admin/TryBucket"
 	Admin_Outside_FullMethodName        = "/parley.v1.Admin/Outside"
 	Admin_RevokeDomain_FullMethodName   = "/parley.v1.Admin/RevokeDomain"
+	Admin_Provider_FullMethodName       = "/parley.v1.Admin/Provider"
 	Admin_Preview_FullMethodName        = "/parley.v1.Admin/Preview"
 	Admin_ImportSite_FullMethodName     = "/parley.v1.Admin/ImportSite"
 	Admin_ImportMessages_FullMethodName = "/parley.v1.Admin/ImportMessages"
@@ -682,6 +683,8 @@ type AdminClient interface {
 	Outside(ctx context.Context, in *OutsideRequest, opts ...grpc.CallOption) (*OutsideReply, error)
 	// RevokeDomain has the CA deactivate the cluster's account, and revoke its certificates.
 	RevokeDomain(ctx context.Context, in *RevokeDomainRequest, opts ...grpc.CallOption) (*RevokeDomainReply, error)
+	// Provider reads or tries the provider of company sign-in.
+	Provider(ctx context.Context, in *ProviderRequest, opts ...grpc.CallOption) (*ProviderReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
@@ -871,6 +874,16 @@ func (c *adminClient) RevokeDomain(ctx context.Context, in *RevokeDomainRequest,
 	return out, nil
 }
 
+func (c *adminClient) Provider(ctx context.Context, in *ProviderRequest, opts ...grpc.CallOption) (*ProviderReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProviderReply)
+	err := c.cc.Invoke(ctx, Admin_Provider_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Reply)
@@ -975,6 +988,8 @@ type AdminServer interface {
 	Outside(context.Context, *OutsideRequest) (*OutsideReply, error)
 	// RevokeDomain has the CA deactivate the cluster's account, and revoke its certificates.
 	RevokeDomain(context.Context, *RevokeDomainRequest) (*RevokeDomainReply, error)
+	// Provider reads or tries the provider of company sign-in.
+	Provider(context.Context, *ProviderRequest) (*ProviderReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(context.Context, *PreviewErasure) (*Reply, error)
 	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
@@ -1040,6 +1055,9 @@ func (UnimplementedAdminServer) Outside(context.Context, *OutsideRequest) (*Outs
 }
 func (UnimplementedAdminServer) RevokeDomain(context.Context, *RevokeDomainRequest) (*RevokeDomainReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokeDomain not implemented")
+}
+func (UnimplementedAdminServer) Provider(context.Context, *ProviderRequest) (*ProviderReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Provider not implemented")
 }
 func (UnimplementedAdminServer) Preview(context.Context, *PreviewErasure) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
@@ -1336,6 +1354,24 @@ func _Admin_RevokeDomain_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Provider_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProviderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Provider(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Provider_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Provider(ctx, req.(*ProviderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_Preview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PreviewErasure)
 	if err := dec(in); err != nil {
@@ -1484,6 +1520,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RevokeDomain",
 			Handler:    _Admin_RevokeDomain_Handler,
+		},
+		{
+			MethodName: "Provider",
+			Handler:    _Admin_Provider_Handler,
 		},
 		{
 			MethodName: "Preview",

@@ -31,6 +31,7 @@ type userFlags struct {
 	data, record string
 	json, yes    bool
 	life         realnet.Lifetime
+	rescueLife   realnet.Lifetime
 
 	erases, deleted bool // of delete
 	confirmed       string
@@ -43,7 +44,7 @@ var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.Admi
 
 // UserCommand returns parleyd user.
 func UserCommand(io cli.Stdio) *cobra.Command {
-	f := &userFlags{io: io, life: overview.ResetLife}
+	f := &userFlags{io: io, life: overview.ResetLife, rescueLife: realnet.Lifetime(time.Hour)}
 	user := &cobra.Command{
 		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
 		Long: "user manages accounts through any server that runs. Each command waits until its change is in force, and can be\n" +
@@ -76,6 +77,11 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 	logout := add("logout NAME [ID]", "Log an account out everywhere, or on one device; its password stays", f.logout)
 	cli.JSONFlag(logout.Flags(), &f.json)
 	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
+	rescue := add("rescue NAME", "Print a link that signs a person in once, without provider or second factor", f.rescue)
+	rescue.Long = rescueHelp
+	cli.JSONFlag(rescue.Flags(), &f.json)
+	rescue.Flags().Var(&f.rescueLife, "expires", "it ends after this time; at most 1d")
+	add("unlink NAME", "Separate an account from its company account, and log it out everywhere", f.unlink)
 	reset := add("reset NAME", "Print a link with which a person chooses a new password, once", f.reset)
 	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an imported account that is unclaimed")

@@ -9,7 +9,6 @@ import (
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/linearizability/transcribe"
@@ -70,26 +69,10 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 }
 
 func (f *userFlags) reset(ctx context.Context, args []string) error {
-	keys, err := realnet.ReadKeys(f.data)
-	if err != nil {
-		return cli.ExplainDataError(f.data, err)
-	}
 	code, create := trust.NewReset(args[0], time.Duration(f.life))
-	did, err := cli.OperateFor(ctx, f.data, create)
-	if did.Code == chat.Suspended {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is suspended", args[0]), "parleyd user resume "+args[0]+" comes first")
-	} else if err != nil {
+	link, err := f.createLink(ctx, args[0], code, "", create)
+	if err != nil {
 		return err
 	}
-	if did.Recreated != 0 {
-		f.tellNamesake(args[0], did.Recreated)
-	}
-	in := keys.Invitation(code)
-	link := trust.ResetLink{Invitation: in, Name: args[0]}.Text(status.AnyPage(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second))
-	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": args[0], "link": link, "expires_in_ms": time.Duration(f.life).Milliseconds()})
-	}
-	fmt.Fprintln(f.io.Err, "parleyd:", overview.ResetNote(args[0], f.life))
-	_, err = fmt.Fprintln(f.io.Out, link)
-	return err
+	return f.printLink(args[0], link, f.life, overview.ResetNote(args[0], f.life))
 }

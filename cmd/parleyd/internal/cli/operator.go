@@ -81,6 +81,13 @@ func ExplainRefused(err *realnet.RefusedError) error {
 			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
 	case chat.IsBot:
 		return &Error{ExitNo, explainedRefusal{err, "a bot has a token, and no password"}, "parleyd bot token NAME gives it a new one"}
+	case chat.CompanySignIn:
+		return &Error{ExitNo, explainedRefusal{err, "this account signs in with the company's account, and gets no password"},
+			"parleyd user rescue NAME lets the person in once, and parleyd user unlink NAME ends the link"}
+	case chat.NoProvider:
+		return &Error{ExitNo, explainedRefusal{err, "company sign-in is off"}, "parleyd sso set --help says how to turn it on"}
+	case chat.LinkNeeded:
+		return explainedRefusal{err, "company sign-in can be required only after an administrator has used it"}
 	case chat.NoPasswords:
 		return errors.New("this cluster has no passwords: its auth is open")
 	case chat.TooManyInvites:

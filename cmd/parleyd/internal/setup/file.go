@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// replaceFile durably gives a file that only its owner may read new content: all of it, or none.
-func replaceFile(file string, text []byte) error {
+// ReplaceFile durably gives a file that only its owner may read new content: all of it, or none.
+func ReplaceFile(file string, text []byte) error {
 	dir := filepath.Dir(file)
 	_ = os.Remove(file + ".new") // one that is there may be readable by others, or a link. If it stays, the next step fails
 	f, err := os.OpenFile(file+".new", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)

@@ -31,7 +31,7 @@ func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
 		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file), "name another --token-file")
 	}
-	if err := replaceFile(file, fmt.Appendln(nil, token)); err != nil {
+	if err := ReplaceFile(file, fmt.Appendln(nil, token)); err != nil {
 		return cli.Misconfigured(fmt.Errorf("write the token to %s: %w", file, err), "name a --token-file in a directory that this user may write to")
 	}
 	fmt.Fprintf(io.Err, "wrote a token for new servers to %s. It is a secret, and good for an hour\n", file)

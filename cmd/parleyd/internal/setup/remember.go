@@ -75,7 +75,7 @@ func Remember(data string, changes Remembered) error {
 		return nil
 	}
 	text, _ := json.MarshalIndent(next, "", "  ") // plain data
-	return replaceFile(RememberedFile(data), append(text, '\n'))
+	return ReplaceFile(RememberedFile(data), append(text, '\n'))
 }
 
 // Absolute is filepath.Abs, but .. means what it means to the system, also if a link led to the working directory.

@@ -344,7 +344,7 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 	fmt.Fprint(w, confirmAdvice(dir, b))
 }
 
-// confirmAdvice is a line for a cluster made of a backup that has a bucket, a domain or Web Push, and else empty.
+// confirmAdvice is a line for a cluster made of a backup that has a bucket, a domain, Web Push or company sign-in, and else empty.
 func confirmAdvice(dir string, b *backup.Backup) string {
 	var waits []string
 	if b.HasBucket() {
@@ -355,6 +355,9 @@ func confirmAdvice(dir string, b *backup.Backup) string {
 	}
 	if hasRows(b, "web_push") {
 		waits = append(waits, "sends no notifications")
+	}
+	if hasRows(b, "provider") {
+		waits = append(waits, "renews no company sign-ins")
 	}
 	if len(waits) == 0 {
 		return ""

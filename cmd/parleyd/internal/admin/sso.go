@@ -1,0 +1,184 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/internal/openid"
+	"parley/realnet"
+	"parley/realnet/trust"
+	"parley/realnet/wire"
+)
+
+// ssoFlags holds the flags that the commands of parleyd sso share.
+type ssoFlags struct {
+	io                    cli.Stdio
+	data                  string
+	json, yes, resetLinks bool
+}
+
+// SSOCommand returns parleyd sso.
+func SSOCommand(io cli.Stdio) *cobra.Command {
+	f := &ssoFlags{io: io}
+	sso := &cobra.Command{
+		Use: "sso --data DIR", Short: "Let people sign in with their company's account", Args: cli.NoArgs,
+		Long: "sso shows the OpenID Connect provider at which people sign in, such as Google, Entra or Keycloak.\n" +
+			"docs/operating/company-sign-in.md has the steps. It needs feature level 8: see parleyd upgrade.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.show(cmd.Context()) },
+	}
+	test := &cobra.Command{
+		Use: "test --data DIR", Short: "Try a sign-in, and show its claims and whether they admit the person", Args: cli.NoArgs,
+		Long: "test prints an address. Open it in any browser, sign in, and paste the address at which you arrive. The server in DIR\n" +
+			"then checks the sign-in and renews it once. No account is made or changed. The exit code is 1 unless the person gets in.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.test(cmd.Context()) },
+	}
+	off := &cobra.Command{
+		Use: "off --data DIR", Short: "Turn company sign-in off", Args: cli.NoArgs,
+		Long: "off first names the people who would have no way in, and offers a reset link for each. Nobody is signed out.\n" +
+			"If you set the same issuer again, accounts that have got no password meanwhile are still linked.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.off(cmd.Context()) },
+	}
+	off.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	off.Flags().BoolVar(&f.resetLinks, "reset-links", false, "print a reset link for each person who has no way in")
+	cli.DataFlag(sso.PersistentFlags(), &f.data, cli.RunningServer)
+	cli.JSONFlag(sso.Flags(), &f.json)
+	sso.AddCommand(newSSOSet(f), test, off)
+	return sso
+}
+
+func askProvider(ctx context.Context, data string, request *wire.ProviderRequest) (*wire.ProviderReply, error) {
+	if data == "" {
+		return nil, cli.Usage("sso needs --data DIR")
+	}
+	reply, err := realnet.AskProvider(ctx, data, request)
+	if reply.GetProblem() != "" {
+		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()), "nothing was changed. docs/operating/company-sign-in.md lists the usual causes")
+	}
+	return reply, cli.ExplainCallError(data, err)
+}
+
+// readProvider returns the provider in force, and the people who have no way in without it.
+func readProvider(ctx context.Context, data string) (p chat.Provider, lockedOut []string, err error) {
+	reply, err := askProvider(ctx, data, &wire.ProviderRequest{})
+	if err != nil {
+		return p, nil, err
+	}
+	cmd, err := chat.DecodeCommand(reply.GetProvider())
+	set, _ := cmd.(chat.SetProvider)
+	return set.Provider, reply.GetLockedOut(), err
+}
+
+const ssoIsOff = "company sign-in is off"
+
+func refreshInterval(p chat.Provider) realnet.Lifetime {
+	return realnet.Lifetime(cmp.Or(time.Duration(p.RefreshSec)*time.Second, time.Hour))
+}
+
+func (f *ssoFlags) show(ctx context.Context) error {
+	p, _, err := readProvider(ctx, f.data)
+	o := openid.OptionsOf(p)
+	switch claim := cmp.Or(o.GroupsClaim, "groups"); {
+	case err != nil:
+	case f.json:
+		err = json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "issuer": p.Issuer, "client_id": p.ClientID, "name": p.Name, "url": o.Page,
+			"domains": append([]string{}, p.Domains...), "groups": append([]string{}, p.Groups...), "everybody": p.Everybody, "groups_claim": claim,
+			"scopes": append([]string{}, o.Scopes...), "refresh_every_ms": time.Duration(refreshInterval(p)).Milliseconds()})
+	case p.Issuer == "":
+		_, err = fmt.Fprintln(f.io.Out, ssoIsOff)
+	default:
+		_, err = fmt.Fprintf(f.io.Out, "issuer:        %s\nclient ID:     %s\nredirect URI:  %s\nlogout URI:    %s\nadmits:        %s\nchecked every: %v\n",
+			p.Issuer, p.ClientID, o.Page+openid.ReturnPath, o.Page+openid.LogoutPath, describeAdmission(p, claim), refreshInterval(p))
+	}
+	return err
+}
+
+func describeAdmission(p chat.Provider, groupsClaim string) string {
+	if p.Everybody {
+		return "everybody who can sign in at the provider"
+	}
+	text := "people with an invite"
+	if len(p.Domains) > 0 {
+		text += "; the domain " + strings.Join(p.Domains, " or ")
+	}
+	if len(p.Groups) > 0 {
+		text += "; " + strings.Join(p.Groups, " or ") + " in the claim " + groupsClaim
+	}
+	return text
+}
+
+func (f *ssoFlags) off(ctx context.Context) error {
+	p, lockedOut, err := readProvider(ctx, f.data)
+	if err != nil {
+		return err
+	}
+	if p.Issuer != "" {
+		if err := f.confirmLockOut(ctx, p, lockedOut, "to go on, and print a link with which each chooses a password: parleyd sso off --yes --reset-links"); err != nil {
+			return err
+		}
+		if err := cli.Operate(ctx, f.data, chat.SetProvider{}); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintln(f.io.Err, "parleyd:", ssoIsOff)
+	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 { // somebody may have signed in during the question
+		return err
+	}
+	if !f.resetLinks && (f.yes || !f.agrees(ctx, "Print a reset link for each person who has no way in?")) {
+		fmt.Fprintln(f.io.Err, "parleyd: for those who have no way in:", cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
+		return nil
+	}
+	return f.printResetLinks(ctx, lockedOut, openid.OptionsOf(p).Page)
+}
+
+// confirmLockOut names those who depend on a provider, and fails unless the operator wants to go on.
+func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOut []string, hint string) error {
+	if len(lockedOut) == 0 {
+		return nil
+	}
+	fmt.Fprintf(f.io.Err, "Without %s, these people stay signed in, but cannot sign in again: %s\n", p.Issuer, strings.Join(lockedOut, ", "))
+	if f.yes || f.agrees(ctx, "Go on?") {
+		return nil
+	}
+	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), hint)
+}
+
+// agrees asks a person at a terminal. A script agrees to nothing.
+func (f *ssoFlags) agrees(ctx context.Context, question string) bool {
+	if _, typed := cli.TerminalOf(f.io); !typed {
+		return false
+	}
+	answer, _ := cli.PromptLine(ctx, f.io, question+" (y/n) ", false)
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return answer == "y" || answer == "yes"
+}
+
+func (f *ssoFlags) printResetLinks(ctx context.Context, names []string, page string) error {
+	link, err := linkWriter(ctx, f.data, page)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(f.io.Err, "parleyd: each link works once, within %v. Whoever has it gets the account, so pass it on in private\n", overview.ResetLife)
+	for _, name := range names {
+		code, create := trust.NewReset(name, time.Duration(overview.ResetLife))
+		switch err = cli.Operate(ctx, f.data, create); {
+		case cli.RefusalOf(err) != chat.OK:
+			_, err = fmt.Fprintf(f.io.Err, "parleyd: no link for %s: %v\n", name, err)
+		case err == nil:
+			_, err = fmt.Fprintf(f.io.Out, "%s\t%s\n", name, link(name, code))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,214 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/internal/openid"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// ssoSetFlags holds the flags of parleyd sso set.
+type ssoSetFlags struct {
+	*ssoFlags
+	flags              *pflag.FlagSet
+	provider           chat.Provider
+	options            openid.Options
+	secretFile, scopes string
+	refreshEvery       time.Duration
+}
+
+func newSSOSet(shared *ssoFlags) *cobra.Command {
+	f := &ssoSetFlags{ssoFlags: shared}
+	cmd := &cobra.Command{
+		Use: "set --issuer URL --client-id ID --client-secret-file FILE --data DIR", Short: "Turn company sign-in on, or change it", Args: cli.NoArgs,
+		Long: "set tries the provider, and then sets it for the whole cluster. Later, give only the flags that change.\n" +
+			"The client secret is copied into DIR alone, so give --client-secret-file on each other server too.\n\n" +
+			"Without a domain or group, new people need an invite. A list replaces the earlier one, and \"\" empties it.",
+		Example: "  parleyd sso set --issuer https://id.example.com --client-id parley --client-secret-file secret.txt --allow-domain example.com\n" +
+			"  parleyd sso set --client-secret-file secret.txt",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context()) },
+	}
+	f.flags = cmd.Flags()
+	f.flags.StringVar(&f.provider.Issuer, "issuer", "", "the provider's `URL`, exactly as it writes it")
+	f.flags.StringVar(&f.provider.ClientID, "client-id", "", "the `ID` under which the provider knows Parley")
+	f.flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from `FILE`, or with - from standard input")
+	f.flags.StringVar(&f.provider.Name, "name", "", "the sign-in button calls the provider `NAME`")
+	f.flags.StringVar(&f.options.Page, "url", "", "people open the page at `URL` (default: as the servers say)")
+	f.flags.StringSliceVar(&f.provider.Domains, "allow-domain", nil, "admit people with a verified address in `DOMAIN`; can be repeated")
+	f.flags.StringArrayVar(&f.provider.Groups, "allow-group", nil, "admit the members of `GROUP`; can be repeated")
+	f.flags.BoolVar(&f.provider.Everybody, "allow-everybody", false, "admit everybody who can sign in at the provider")
+	f.flags.StringVar(&f.options.GroupsClaim, "groups-claim", "groups", "the `CLAIM` that has the groups, such as roles or realm_access.roles")
+	f.flags.StringVar(&f.scopes, "scopes", "", "ask for this `LIST` (default: openid, email and profile; offline_access and groups if offered)")
+	f.flags.DurationVar(&f.refreshEvery, "refresh-every", time.Hour, "ask the provider this often whether each person may stay")
+	f.flags.BoolVar(&f.yes, "yes", false, "do not ask before another issuer replaces the one at which people sign in")
+	return cmd
+}
+
+func (f *ssoSetFlags) run(ctx context.Context) error {
+	if err := f.normalize(); err != nil {
+		return err
+	}
+	old, lockedOut, err := readProvider(ctx, f.data)
+	if err != nil {
+		return err
+	}
+	secret, err := f.readSecret(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := f.change(ctx, old, secret)
+	if err != nil {
+		return err
+	}
+	set := chat.SetProvider{Provider: p}
+	isNew := p.Issuer != old.Issuer || p.ClientID != old.ClientID || openid.OptionsOf(p).SecretMark != openid.OptionsOf(old).SecretMark
+	if isNew { // all else can be changed while the provider is away
+		if _, err := askProvider(ctx, f.data, &wire.ProviderRequest{Check: chat.EncodeCommand(set), Secret: secret}); err != nil {
+			return err
+		}
+	}
+	if old.Issuer != "" && p.Issuer != old.Issuer {
+		if err := f.confirmLockOut(ctx, old, lockedOut, "add --yes to go on. Each then links the account anew, with a link from parleyd user reset NAME"); err != nil {
+			return err
+		}
+	}
+	if err := cli.Operate(ctx, f.data, set); err != nil {
+		return err
+	}
+	if secret != "" { // only now, because a refusal must leave the old one
+		if err := setup.ReplaceFile(filepath.Join(f.data, openid.SecretFile), []byte(secret+"\n")); err != nil {
+			return fmt.Errorf("the provider is set, but this server has not stored the client secret: %w", err)
+		}
+	}
+	if err := f.show(ctx); err != nil || !isNew {
+		return err
+	}
+	fmt.Fprintf(f.io.Err, "\nOn each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n", cli.DirOf(f.data).Command("parleyd sso test"))
+	return nil
+}
+
+// normalize checks the flags that need no server.
+func (f *ssoSetFlags) normalize() (err error) {
+	if err := openid.CheckIssuer(f.provider.Issuer); err != nil && f.flags.Changed("issuer") {
+		return cli.Usage("--issuer: %v", err)
+	}
+	if f.options.Page != "" {
+		if f.options.Page, err = openid.ParsePage(f.options.Page); err != nil {
+			return cli.Usage("--url: %v", err)
+		}
+	}
+	if f.refreshEvery < time.Second || f.refreshEvery > 24*time.Hour {
+		return cli.Usage("--refresh-every is %v, want 1s to 24h", f.refreshEvery)
+	}
+	if f.options.Scopes = strings.Fields(strings.ReplaceAll(f.scopes, ",", " ")); f.scopes != "" && !slices.Contains(f.options.Scopes, "openid") {
+		return cli.Usage("--scopes must include openid")
+	}
+	for i, typed := range f.provider.Domains {
+		f.provider.Domains[i] = strings.ToLower(strings.TrimPrefix(strings.TrimSpace(typed), "@"))
+		if strings.ContainsAny(f.provider.Domains[i], "@*/: ") {
+			return cli.Usage("--allow-domain is %q, want a whole domain such as example.com", typed)
+		}
+	}
+	f.provider.Groups = slices.DeleteFunc(f.provider.Groups, func(group string) bool { return group == "" })
+	return nil
+}
+
+// readSecret returns "" if no file was given.
+func (f *ssoSetFlags) readSecret(ctx context.Context) (secret string, err error) {
+	source := f.io.In
+	switch _, typed := cli.TerminalOf(f.io); {
+	case f.secretFile == "":
+		return "", nil
+	case f.secretFile != "-":
+		file, err := os.Open(f.secretFile)
+		if err != nil { // without the name, which may be the secret by mistake
+			return "", cli.Usage("read --client-secret-file: %v", errors.Unwrap(err))
+		}
+		defer file.Close()
+		source = file
+	case typed:
+		if secret, err = cli.PromptLine(ctx, f.io, "Client secret: ", true); err != nil {
+			return "", err
+		}
+		source = strings.NewReader(secret)
+	}
+	if secret, err = openid.ParseSecret(source); err != nil {
+		return "", cli.Usage("read --client-secret-file: %v", err)
+	}
+	return secret, nil
+}
+
+func setIfGiven[T any](flags *pflag.FlagSet, name string, field *T, value T) {
+	if flags.Changed(name) {
+		*field = value
+	}
+}
+
+// change returns the old configuration with the flags that were given.
+func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret string) (chat.Provider, error) {
+	p, o := old, openid.OptionsOf(old)
+	setIfGiven(f.flags, "issuer", &p.Issuer, f.provider.Issuer)
+	setIfGiven(f.flags, "client-id", &p.ClientID, f.provider.ClientID)
+	setIfGiven(f.flags, "name", &p.Name, f.provider.Name)
+	setIfGiven(f.flags, "allow-domain", &p.Domains, f.provider.Domains)
+	setIfGiven(f.flags, "allow-group", &p.Groups, f.provider.Groups)
+	setIfGiven(f.flags, "allow-everybody", &p.Everybody, f.provider.Everybody)
+	setIfGiven(f.flags, "refresh-every", &p.RefreshSec, int64(f.refreshEvery/time.Second))
+	setIfGiven(f.flags, "url", &o.Page, f.options.Page)
+	setIfGiven(f.flags, "groups-claim", &o.GroupsClaim, f.options.GroupsClaim)
+	setIfGiven(f.flags, "scopes", &o.Scopes, f.options.Scopes)
+	if secret != "" {
+		o.SecretMark = openid.MarkOf(secret)
+	}
+	switch {
+	case p.Issuer == "" || p.ClientID == "" || secret == "" && (p.Issuer != old.Issuer || p.ClientID != old.ClientID):
+		return p, cli.Usage("a new provider or client needs --issuer, --client-id and --client-secret-file")
+	case p.Everybody && len(p.Domains)+len(p.Groups) > 0:
+		return p, cli.Usage(`domains and groups limit nothing while everybody is admitted: add --allow-everybody=false, or --allow-domain "" --allow-group ""`)
+	case p.Everybody && openid.IsPublic(p.Issuer):
+		return p, cli.Usage("anybody can get an account at %s: use --allow-domain in place of --allow-everybody", p.Issuer)
+	}
+	home, err := realnet.LoadHome(f.data)
+	if err != nil {
+		return p, cli.ExplainDataError(f.data, err)
+	}
+	if o.Page == "" {
+		if o.Page, err = f.findPage(ctx, home); err != nil {
+			return p, cli.Fail(cli.ExitConfig, errors.New("the provider needs a page to return to, and no server names one"), "parleyd domain set NAME makes one. Or add --url https://NAME")
+		}
+	}
+	p.Options, p.Epoch, p.Version = o.String(), home.Epoch, 0
+	if err := p.Check(); err != nil {
+		return p, cli.Usage("%v", err)
+	}
+	return p, nil
+}
+
+// findPage prefers a page that other machines can open, and then this server's own.
+func (f *ssoSetFlags) findPage(ctx context.Context, home *realnet.Home) (string, error) {
+	keys, err := realnet.ReadKeys(f.data)
+	if err != nil {
+		return "", err
+	}
+	page := status.AnyPage(ctx, keys, []string{home.Address(home.ID)}, "http", 5*time.Second)
+	if !strings.HasPrefix(page, "https://") {
+		page = cmp.Or(status.AnyPage(ctx, keys, status.AddressesOf(home), "https://", 5*time.Second), page)
+	}
+	return openid.ParsePage(page)
+}

@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/internal/openid"
+	"parley/realnet"
+	"parley/realnet/trust"
+)
+
+const rescueHelp = "rescue prints a link that signs one device in, without password, provider or second factor. Use it while the provider\n" +
+	"is away, or when the last administrator has lost a phone. It changes no credential. The record of actions shows\n" +
+	"that the link was made, and that it was used. It needs feature level 8."
+
+func (f *userFlags) rescue(ctx context.Context, args []string) error {
+	name, life := args[0], time.Duration(f.rescueLife)
+	if life > time.Duration(chat.MaxRescueLifeNs) {
+		return cli.Usage("--expires is %v, want at most %v", f.rescueLife, realnet.Lifetime(chat.MaxRescueLifeNs))
+	}
+	p, _, err := readProvider(ctx, f.data)
+	if err != nil {
+		return err
+	}
+	code, reset := trust.NewReset(name, life)
+	link, err := f.createLink(ctx, name, code, openid.OptionsOf(p).Page, chat.CreateRescue{Name: name, Hash: reset.Hash, LifeNs: int64(life)})
+	if err != nil {
+		return err
+	}
+	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLife,
+		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded", name, f.rescueLife))
+}
+
+// createLink gives the command that makes code a reset link or a rescue link, and returns it as linkWriter does.
+func (f *userFlags) createLink(ctx context.Context, name string, code []byte, page string, create chat.Command) (string, error) {
+	did, err := cli.OperateFor(ctx, f.data, create)
+	if did.Code == chat.Suspended {
+		return "", cli.Fail(cli.ExitNo, fmt.Errorf("%s is suspended", name), "parleyd user resume "+name+" comes first")
+	} else if err != nil {
+		return "", err
+	}
+	if did.Recreated != 0 {
+		f.tellNamesake(name, did.Recreated)
+	}
+	link, err := linkWriter(ctx, f.data, page)
+	if err != nil {
+		return "", err
+	}
+	return link(name, code), nil
+}
+
+func (f *userFlags) printLink(name, link string, life realnet.Lifetime, note string) error {
+	if f.json {
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": name, "link": link, "expires_in_ms": time.Duration(life).Milliseconds()})
+	}
+	fmt.Fprintln(f.io.Err, "parleyd:", note)
+	_, err := fmt.Fprintln(f.io.Out, link)
+	return err
+}
+
+// linkWriter returns a function that writes reset links. They lead to a page that other machines can open, or else to
+// fallback, which may be on loopback. Without either, they have the form that needs no page.
+func linkWriter(ctx context.Context, data, fallback string) (func(name string, code []byte) string, error) {
+	keys, err := realnet.ReadKeys(data)
+	if err != nil {
+		return nil, cli.ExplainDataError(data, err)
+	}
+	in := keys.Invitation(nil)
+	page := status.AnyPage(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second)
+	return func(name string, code []byte) string {
+		link := trust.ResetLink{Invitation: keys.Invitation(code), Name: name}
+		if page == "" && fallback != "" {
+			return fallback + strings.TrimPrefix(link.Text("https://"), "https://")
+		}
+		return link.Text(page)
+	}, nil
+}
+
+func (f *userFlags) unlink(ctx context.Context, args []string) error {
+	return f.report(cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}), args[0],
+		"is linked to no company account. To link one or choose a password: "+cli.DirOf(f.data).Command("parleyd user reset "+args[0]))
+}

@@ -1,0 +1,162 @@
+package openid
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"golang.org/x/oauth2"
+
+	"parley/core/chat"
+)
+
+// Person is what a provider says of somebody.
+type Person struct {
+	chat.Claims
+	All    map[string]any // the claims of the ID token and of UserInfo, as the provider sent them
+	Doubts []string       // for the operator: why the address or the groups are missing from Claims
+}
+
+// claimSet is a JSON object. A claim of an unexpected type counts as missing.
+type claimSet map[string]any
+
+func (s claimSet) text(name string) string {
+	text, _ := s[name].(string)
+	return text
+}
+
+func (s claimSet) number(name string) int64 {
+	n, _ := s[name].(float64)
+	return int64(min(max(n, 0), 1<<53))
+}
+
+// isTrue also takes the strings that some providers send for a boolean.
+func (s claimSet) isTrue(name string) bool {
+	return s[name] == true || s[name] == "true" || s[name] == "1"
+}
+
+// find returns a claim by its name, or else by a path such as realm_access.roles.
+func (s claimSet) find(path string) any {
+	first, rest, _ := strings.Cut(path, ".")
+	if inner, ok := s[first].(map[string]any); ok && s[path] == nil {
+		return claimSet(inner).find(rest)
+	}
+	return s[path]
+}
+
+// list returns the strings of a claim. Some providers send a list of one as a string.
+func (s claimSet) list(path string) (texts []string) {
+	values, ok := s.find(path).([]any)
+	if !ok {
+		values = []any{s.find(path)}
+	}
+	for _, v := range values {
+		if text, ok := v.(string); ok {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// identify reads the answer to a code, or with an empty nonce to a refresh token. Only the second may lack an ID token.
+func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Token, nonce string) (_ Person, err error) {
+	var all claimSet
+	if text, _ := tokens.Extra("id_token").(string); text != "" {
+		if all, err = c.verifyIDToken(ctx, d, text, nonce); err != nil {
+			return Person{}, fmt.Errorf("check the ID token: %w", err)
+		}
+	} else if nonce != "" {
+		return Person{}, errors.New("the provider has sent no ID token: it must allow the scope openid")
+	}
+	if d.provider.UserInfoEndpoint() != "" && c.needsUserInfo(all) {
+		if all, err = withUserInfo(ctx, d, tokens.AccessToken, all); err != nil {
+			return Person{}, err
+		}
+	}
+	person := c.personOf(all)
+	if person.Subject == "" {
+		return Person{}, errors.New("the provider has named no subject (sub, or oid at Entra)")
+	}
+	person.RefreshToken = tokens.RefreshToken
+	return person, nil
+}
+
+func (c *Client) groupsClaim() string { return cmp.Or(c.options.GroupsClaim, "groups") }
+
+func (c *Client) needsUserInfo(all claimSet) bool {
+	if c.vendor == entra { // its UserInfo has less than its ID token
+		return false
+	}
+	return all["email"] == nil || all["email_verified"] == nil || all["name"] == nil && all["preferred_username"] == nil ||
+		len(c.provider.Groups) > 0 && all.find(c.groupsClaim()) == nil
+}
+
+// withUserInfo adds the claims that the ID token lacks. ofToken is nil if there was no ID token.
+func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken claimSet) (claimSet, error) {
+	var all claimSet
+	info, err := d.provider.UserInfo(ctx, oauth2.StaticTokenSource(&oauth2.Token{AccessToken: accessToken}))
+	if err == nil {
+		err = info.Claims(&all)
+	}
+	if err != nil {
+		return nil, unavailable("ask UserInfo", err)
+	}
+	if all.text("sub") == "" || ofToken != nil && all.text("sub") != ofToken.text("sub") {
+		return nil, errors.New("the subject of UserInfo is not that of the ID token")
+	}
+	if ofToken["email"] == nil || ofToken["email_verified"] == nil && all["email_verified"] != nil { // these two count only together
+		delete(ofToken, "email")
+		delete(ofToken, "email_verified")
+	}
+	maps.Copy(all, ofToken)
+	return all, nil
+}
+
+// subjectOf takes Entra's oid, because its sub changes with the client ID.
+func (c *Client) subjectOf(all claimSet) string {
+	if c.vendor == entra {
+		return all.text("oid")
+	}
+	return all.text("sub")
+}
+
+func (c *Client) personOf(all claimSet) Person {
+	p := Person{All: all, Claims: chat.Claims{Subject: c.subjectOf(all), Groups: all.list(c.groupsClaim()),
+		Username: all.text("preferred_username"), DisplayName: all.text("name"), Session: all.text("sid"), IssuedAt: all.number("iat")}}
+	var doubt string
+	if p.Address, p.Domain, doubt = c.addressOf(all); doubt != "" {
+		p.Doubts = append(p.Doubts, doubt)
+	}
+	switch {
+	case len(c.provider.Groups) == 0 || p.Groups != nil:
+	case all.find("_claim_names."+c.groupsClaim()) != nil || c.groupsClaim() == "groups" && all.isTrue("hasgroups"):
+		p.GroupsOmitted = true
+		p.Doubts = append(p.Doubts, "the provider has left the groups out, as Entra does above 200: use application roles, with --groups-claim roles")
+	default:
+		p.Doubts = append(p.Doubts, fmt.Sprintf("the claim %s names no group", c.groupsClaim()))
+	}
+	return p
+}
+
+// addressOf returns the address and the domain for which the provider vouches, or why there are none.
+func (c *Client) addressOf(all claimSet) (address, domain, doubt string) {
+	address, verified := all.text("email"), "email_verified"
+	if c.vendor == entra {
+		verified = "xms_edov"
+	}
+	local, domain, _ := strings.Cut(address, "@")
+	switch {
+	case local == "" || domain == "" || strings.Contains(domain, "@"):
+		return "", "", "the claim email has no address"
+	case !all.isTrue(verified):
+		return "", "", "the address is not verified: the claim " + verified + " is missing or false"
+	case c.vendor != google:
+		return address, domain, ""
+	case all.text("hd") == "" && domain != "gmail.com": // a private account keeps a company's address after its owner has left
+		return "", "", "the address is that of a private Google account: the claim hd is missing"
+	}
+	return address, all.text("hd"), ""
+}

@@ -1,0 +1,165 @@
+// Package openid talks to a company's OpenID Connect provider, through go-oidc and x/oauth2. It turns codes, refresh tokens and
+// logout tokens into verified claims. Package chat decides what these allow. docs/operating/company-sign-in.md is the manual.
+//
+// Each answer of the provider is bounded in size and time. Errors are for the operator's log: one line, without a secret.
+package openid
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"parley/core/chat"
+)
+
+// Client is for one configuration of a provider. Several goroutines may use it at once.
+type Client struct {
+	provider  chat.Provider
+	options   Options
+	vendor    vendor
+	transport *transport
+	http      *http.Client
+
+	discovering chan struct{} // a lock for the fields below, which a caller can stop waiting for
+	found       *discovery
+	failure     error
+	keepUntil   time.Time
+}
+
+// discovery is what a provider says about itself.
+type discovery struct {
+	provider *oidc.Provider
+	verifier *oidc.IDTokenVerifier
+
+	Keys        string   `json:"jwks_uri"`
+	Scopes      []string `json:"scopes_supported"`
+	Algorithms  []string `json:"id_token_signing_alg_values_supported"`
+	AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
+}
+
+const (
+	keepDiscovery = time.Hour   // and so a key that the provider has withdrawn
+	keepFailure   = time.Second // strangers can ask for a discovery
+)
+
+// New returns a Client. It sends nothing until it is used.
+func New(p chat.Provider) *Client {
+	c := &Client{provider: p, options: OptionsOf(p), vendor: vendorOf(p.Issuer), transport: newTransport(p.Issuer), discovering: make(chan struct{}, 1)}
+	c.http = &http.Client{Transport: c.transport, Timeout: answerWithin}
+	return c
+}
+
+// Provider returns the configuration that c was made for.
+func (c *Client) Provider() chat.Provider { return c.provider }
+
+// Page returns Options.Page.
+func (c *Client) Page() string { return c.options.Page }
+
+// Close closes idle connections. Calls that have begun go on.
+func (c *Client) Close() { c.transport.closeIdle() }
+
+func (c *Client) discover(ctx context.Context) (*discovery, error) {
+	select {
+	case c.discovering <- struct{}{}:
+		defer func() { <-c.discovering }()
+	case <-ctx.Done():
+		return nil, unavailable("read the provider's configuration", ctx.Err())
+	}
+	if time.Now().Before(c.keepUntil) {
+		return c.found, c.failure
+	}
+	c.found, c.failure = c.fetchDiscovery(ctx)
+	if c.failure == nil {
+		c.keepUntil = time.Now().Add(keepDiscovery)
+	} else if c.failure = unavailable("read the provider's configuration", c.failure); ctx.Err() == nil {
+		c.keepUntil = time.Now().Add(keepFailure)
+	}
+	return c.found, c.failure
+}
+
+func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
+	if err := CheckIssuer(c.provider.Issuer); err != nil {
+		return nil, err
+	}
+	p, err := oidc.NewProvider(oidc.ClientContext(ctx, c.http), c.provider.Issuer)
+	if other, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
+		return nil, fmt.Errorf("its issuer is %q, not %q: they must be equal, even in a slash at the end", other.Discovered, other.Provided)
+	} else if err != nil {
+		return nil, err
+	}
+	d := &discovery{provider: p}
+	if err := p.Claims(d); err != nil {
+		return nil, err
+	}
+	for _, address := range []string{p.Endpoint().AuthURL, p.Endpoint().TokenURL, d.Keys} {
+		if !isSecure(address, c.transport.allowsLoopback) {
+			return nil, fmt.Errorf("it names the endpoint %q, want https://…", address)
+		}
+	}
+	if len(d.Algorithms) > 0 && !slices.ContainsFunc(d.Algorithms, func(a string) bool { return a != "none" && !strings.HasPrefix(a, "HS") }) {
+		return nil, fmt.Errorf("it signs only with %s, which has no public key: choose a signing key at the provider", strings.Join(d.Algorithms, ", "))
+	}
+	keys := &http.Client{Transport: &pacedTransport{next: c.transport}, Timeout: answerWithin}
+	d.verifier = p.VerifierContext(oidc.ClientContext(context.Background(), keys), &oidc.Config{ClientID: c.provider.ClientID, SkipExpiryCheck: true}) // see checkTimes
+	return d, nil
+}
+
+func (c *Client) config(d *discovery) *oauth2.Config {
+	return &oauth2.Config{ClientID: c.provider.ClientID, Endpoint: d.provider.Endpoint(), RedirectURL: c.options.Page + ReturnPath, Scopes: c.scopes(d)}
+}
+
+func (c *Client) scopes(d *discovery) []string {
+	if len(c.options.Scopes) > 0 {
+		return c.options.Scopes
+	}
+	scopes := []string{oidc.ScopeOpenID, oidc.ScopeEmail, oidc.ScopeProfile}
+	if c.vendor != google && (len(d.Scopes) == 0 || slices.Contains(d.Scopes, oidc.ScopeOfflineAccess)) {
+		scopes = append(scopes, oidc.ScopeOfflineAccess)
+	}
+	if len(c.provider.Groups) > 0 && slices.Contains(d.Scopes, "groups") {
+		scopes = append(scopes, "groups")
+	}
+	return scopes
+}
+
+// Address returns where a browser goes to sign in. challenge is that of its PKCE verifier. With fresh, the provider is asked to
+// have the person sign in again, even if it knows the browser.
+func (c *Client) Address(ctx context.Context, state, challenge string, fresh bool) (string, error) {
+	d, err := c.discover(ctx)
+	if err != nil {
+		return "", c.forLog(err, "")
+	}
+	config := c.config(d)
+	params := []oauth2.AuthCodeOption{oidc.Nonce(nonceOf(challenge)),
+		oauth2.SetAuthURLParam("code_challenge", challenge), oauth2.SetAuthURLParam("code_challenge_method", "S256")}
+	var prompt []string
+	if fresh {
+		prompt = []string{"login"}
+	}
+	switch {
+	case c.vendor == google: // it has no prompt "login"
+		params, prompt = append(params, oauth2.AccessTypeOffline), []string{"consent"}
+	case c.vendor == entra: // "consent" locks people out where only administrators may consent
+	case slices.Contains(config.Scopes, oidc.ScopeOfflineAccess): // OpenID Connect Core, section 11
+		prompt = append(prompt, "consent")
+	}
+	if prompt != nil {
+		params = append(params, oauth2.SetAuthURLParam("prompt", strings.Join(prompt, " ")))
+	}
+	return config.AuthCodeURL(state, params...), nil
+}
+
+// nonceOf binds an ID token to the holder of the verifier, even at a provider that ignores PKCE. No server has to remember it.
+func nonceOf(challenge string) string {
+	sum := sha256.Sum256([]byte("parley nonce " + challenge))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}

@@ -1,0 +1,65 @@
+package openid
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"unicode"
+
+	"parley/core/chat"
+)
+
+// failure is an error with the code that a sign-in gets for it.
+type failure struct {
+	code chat.Code
+	text string
+}
+
+func (f failure) Error() string { return f.text }
+
+// CodeOf classifies an error of a Client:
+//
+//	chat.ProofSpent    the provider has answered invalid_grant
+//	chat.ProviderAway  it gives no usable answer, or refuses the client
+//	chat.BadProof      a token or a proof has failed a check
+func CodeOf(err error) chat.Code {
+	if f, ok := errors.AsType[failure](err); ok {
+		return f.code
+	} else if err != nil {
+		return chat.BadProof
+	}
+	return chat.OK
+}
+
+func unavailable(doing string, err error) error {
+	return failure{chat.ProviderAway, fmt.Sprintf("%s: %s", doing, strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "no answer in time"))}
+}
+
+const maxError = 400 // bytes
+
+// forLog makes an error one short line, without the secrets of its request. Some providers repeat those in their answers.
+func (c *Client) forLog(err error, clientSecret string, others ...string) error {
+	if err == nil {
+		return nil
+	}
+	header := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(c.provider.ClientID) + ":" + url.QueryEscape(clientSecret)))
+	var pairs []string
+	for _, secret := range append([]string{header, clientSecret}, others...) {
+		if secret != "" {
+			pairs = append(pairs, secret, "[hidden]", url.QueryEscape(secret), "[hidden]")
+		}
+	}
+	text := strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, strings.NewReplacer(pairs...).Replace(err.Error()))
+	if len(text) > maxError {
+		text = strings.ToValidUTF8(text[:maxError-len("…")], "") + "…"
+	}
+	return failure{CodeOf(err), text}
+}

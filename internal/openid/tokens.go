@@ -1,0 +1,201 @@
+package openid
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"parley/core/chat"
+)
+
+// Proof is what a browser brings back from the provider. A call carries it as JSON.
+type Proof struct {
+	Code     string `json:"code"`
+	Verifier string `json:"verifier"`
+}
+
+// NewProof draws a verifier. The provider adds the code.
+func NewProof() Proof { return Proof{Verifier: oauth2.GenerateVerifier()} }
+
+// Challenge returns the verifier's challenge, for Client.Address.
+func (p Proof) Challenge() string { return oauth2.S256ChallengeFromVerifier(p.Verifier) }
+
+// JSON returns the text for a call.
+func (p Proof) JSON() string {
+	text, _ := json.Marshal(p) // strings cannot fail
+	return string(text)
+}
+
+var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, section 4.1
+
+// Exchange spends the code of a Proof, and returns who has signed in.
+func (c *Client) Exchange(ctx context.Context, secret, proofJSON string) (Person, error) {
+	var proof Proof
+	if json.Unmarshal([]byte(proofJSON), &proof) != nil || proof.Code == "" || !verifierForm.MatchString(proof.Verifier) {
+		return Person{}, errors.New("the browser has not sent a code and a verifier")
+	}
+	ctx = oidc.ClientContext(ctx, c.http)
+	d, tokens, err := c.exchange(ctx, secret, proof)
+	if err != nil {
+		return Person{}, c.forLog(err, secret, proof.Code, proof.Verifier)
+	}
+	person, err := c.identify(ctx, d, tokens, nonceOf(proof.Challenge()))
+	return person, c.forLog(err, secret, tokens.AccessToken, tokens.RefreshToken)
+}
+
+func (c *Client) exchange(ctx context.Context, secret string, proof Proof) (*discovery, *oauth2.Token, error) {
+	return c.askForTokens(ctx, "exchange the code", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
+		return config.Exchange(ctx, proof.Code, oauth2.VerifierOption(proof.Verifier))
+	})
+}
+
+// Refresh spends a refresh token, and returns the person's present claims. If the provider accepts the token and the claims
+// then fail, it returns the next refresh token beside the error, because the old one may work no more.
+func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, error) {
+	ctx = oidc.ClientContext(ctx, c.http)
+	d, tokens, err := c.askForTokens(ctx, "refresh a token", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
+		return config.TokenSource(ctx, &oauth2.Token{RefreshToken: token}).Token()
+	})
+	if err != nil {
+		return Person{}, c.forLog(err, secret, token)
+	}
+	person, err := c.identify(ctx, d, tokens, "")
+	person.RefreshToken = tokens.RefreshToken
+	return person, c.forLog(err, secret, tokens.AccessToken, tokens.RefreshToken)
+}
+
+// Check reads the provider's configuration, and tries the client secret with a code that does not exist. A provider that looks
+// at the code first lets a wrong secret pass.
+func (c *Client) Check(ctx context.Context, secret string) error {
+	proof := NewProof()
+	proof.Code = rand.Text()
+	d, _, err := c.exchange(oidc.ClientContext(ctx, c.http), secret, proof)
+	if d != nil && !errors.Is(err, errClientRefused) {
+		return nil
+	}
+	return c.forLog(err, secret)
+}
+
+var errClientRefused error = failure{chat.ProviderAway, "the provider refuses the client ID or secret, which may have expired"}
+
+// askForTokens sends the secret in the other of its two forms only if the provider has refused the client. x/oauth2 would do that
+// after any error, and a provider revokes the grant when it sees a code or token twice.
+func (c *Client) askForTokens(ctx context.Context, doing, secret string, ask func(*oauth2.Config) (*oauth2.Token, error)) (*discovery, *oauth2.Token, error) {
+	d, err := c.discover(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	styles := []oauth2.AuthStyle{oauth2.AuthStyleInHeader, oauth2.AuthStyleInParams}
+	if len(d.AuthMethods) > 0 && !slices.Contains(d.AuthMethods, "client_secret_basic") {
+		styles = styles[1:]
+	}
+	var tokens *oauth2.Token
+	for _, style := range styles {
+		config := c.config(d)
+		config.ClientSecret, config.Endpoint.AuthStyle = secret, style
+		tokens, err = ask(config)
+		if err = explainTokenError(doing, err); !errors.Is(err, errClientRefused) {
+			break
+		}
+	}
+	return d, tokens, err
+}
+
+func explainTokenError(doing string, err error) error {
+	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if err == nil {
+		return nil
+	} else if !ok {
+		return unavailable(doing, err)
+	}
+	status := refusal.Response.StatusCode
+	said := strings.TrimSpace(fmt.Sprintf("status %d %s %s", status, refusal.ErrorCode, refusal.ErrorDescription))
+	switch {
+	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests:
+	case refusal.ErrorCode == "invalid_grant":
+		return failure{chat.ProofSpent, doing + ": it is used, expired or revoked: " + said}
+	case refusal.ErrorCode == "invalid_client" || refusal.ErrorCode == "unauthorized_client" || status == http.StatusUnauthorized:
+		return fmt.Errorf("%w: %s", errClientRefused, said)
+	}
+	return unavailable(doing, errors.New("the answer has "+said))
+}
+
+// verifyIDToken adds the checks that go-oidc leaves to its caller. nonce is empty after a refresh.
+func (c *Client) verifyIDToken(ctx context.Context, d *discovery, text, nonce string) (all claimSet, err error) {
+	token, err := d.verifier.Verify(ctx, text)
+	if err != nil {
+		return nil, explainVerifyError(err)
+	}
+	if err := token.Claims(&all); err != nil {
+		return nil, err
+	}
+	_, tenant := hostAndTenant(c.provider.Issuer)
+	switch {
+	case nonce != "" && token.Nonce != nonce:
+		return nil, errors.New("its nonce is not that of this sign-in")
+	case (all["azp"] != nil || len(token.Audience) > 1) && all.text("azp") != c.provider.ClientID:
+		return nil, fmt.Errorf("its authorized party (azp) is %q, not this client", all.text("azp"))
+	case c.vendor == entra && all.text("tid") != tenant:
+		return nil, fmt.Errorf("its tenant (tid) is %q, not %q", all.text("tid"), tenant)
+	}
+	return all, checkTimes(token.IssuedAt, token.Expiry, all)
+}
+
+// explainVerifyError tells keys that are out of reach from a bad token. go-oidc keeps only the text of that error.
+func explainVerifyError(err error) error {
+	if cause, ok := strings.CutPrefix(err.Error(), "failed to verify signature: fetching keys "); ok {
+		return unavailable("fetch the provider's keys", errors.New(cause))
+	}
+	return err
+}
+
+// maxSkew is how far the provider's clock may differ from ours. go-oidc would allow none for the expiry.
+const maxSkew = 5 * time.Minute
+
+func checkTimes(issued, expires time.Time, all claimSet) error {
+	switch now := time.Now(); {
+	case issued.Unix() <= 0 || expires.Unix() <= 0:
+		return errors.New("it lacks the claim iat or exp")
+	case now.Sub(expires) > maxSkew:
+		return fmt.Errorf("it expired %v ago: it is old, or a clock is wrong", now.Sub(expires).Round(time.Minute))
+	case max(issued.Unix(), all.number("nbf")) > now.Add(maxSkew).Unix():
+		return errors.New("it is not valid yet: the clock of this server or of the provider is wrong")
+	}
+	return nil
+}
+
+// Logout is a verified logout token.
+type Logout struct {
+	ID      string // the same in a replay
+	Command chat.EndProviderSession
+}
+
+// VerifyLogout checks a token of OpenID Connect Back-Channel Logout.
+func (c *Client) VerifyLogout(ctx context.Context, text string) (Logout, error) {
+	d, err := c.discover(ctx)
+	if err != nil {
+		return Logout{}, c.forLog(err, "")
+	}
+	var all claimSet
+	token, err := d.verifier.VerifyLogout(ctx, text)
+	if err == nil {
+		err = token.Claims(&all)
+	}
+	if err == nil {
+		err = checkTimes(token.IssuedAt, token.Expiry, all)
+	}
+	if err != nil {
+		return Logout{}, c.forLog(fmt.Errorf("check the logout token: %w", explainVerifyError(err)), "", text)
+	}
+	return Logout{token.TokenID, chat.EndProviderSession{Version: c.provider.Version, Subject: c.subjectOf(all), Session: token.SessionID, IssuedAt: token.IssuedAt.Unix()}}, nil
+}

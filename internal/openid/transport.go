@@ -1,0 +1,75 @@
+package openid
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	maxAnswer    = 256 << 10
+	answerWithin = 30 * time.Second // for one request. A caller's context may end it sooner
+	keysEvery    = time.Second
+)
+
+// transport bounds what the libraries read, and keeps the bodies of failures out of their errors.
+type transport struct {
+	next           http.RoundTripper
+	closeIdle      func()
+	allowsLoopback bool // the issuer itself is on loopback, without TLS
+}
+
+func newTransport(issuer string) *transport {
+	next := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 32, IdleConnTimeout: 30 * time.Second,
+		TLSHandshakeTimeout: answerWithin, MaxResponseHeaderBytes: 64 << 10,
+		// HTTP/2 would keep all requests on one connection, even after that has gone silent.
+		Protocols: new(http.Protocols)}
+	next.Protocols.SetHTTP1(true)
+	return &transport{next, next.CloseIdleConnections, strings.HasPrefix(issuer, "http://")}
+}
+
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !isSecure(r.URL.String(), t.allowsLoopback) {
+		return nil, errors.New("the address does not begin with https")
+	}
+	answer, err := t.next.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
+	hasSecret, redirects := r.Method == http.MethodPost || r.Header.Get("Authorization") != "", answer.StatusCode/100 == 3
+	switch {
+	case err != nil:
+		return nil, err
+	case len(body) > maxAnswer:
+		return nil, fmt.Errorf("the answer is longer than %d KiB", maxAnswer>>10)
+	case redirects && hasSecret:
+		return nil, errors.New("the answer is a redirect, which a request with a secret does not follow")
+	case r.Method == http.MethodGet && answer.StatusCode != http.StatusOK && !redirects:
+		return nil, fmt.Errorf("the answer has status %d", answer.StatusCode)
+	}
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	return answer, nil
+}
+
+// pacedTransport leaves keysEvery between requests. go-oidc fetches the keys again for each token that it cannot verify,
+// one fetch at a time, and anybody can send a logout token.
+type pacedTransport struct {
+	next http.RoundTripper
+	mu   sync.Mutex
+	last time.Time
+}
+
+func (t *pacedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	t.mu.Lock()
+	time.Sleep(time.Until(t.last.Add(keysEvery)))
+	t.last = time.Now()
+	t.mu.Unlock()
+	return t.next.RoundTrip(r)
+}

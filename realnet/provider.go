@@ -1,0 +1,235 @@
+package realnet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/openid"
+	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/pages"
+	"parley/realnet/wire"
+)
+
+// providerWorkers ask the company's provider what the replica wants to know (core/replica/proof.go and refresh.go).
+// Nothing here waits in the loop, and no error here stops the server.
+type providerWorkers struct {
+	server *Server
+	client atomic.Pointer[openid.Client] // for the provider in force, even if that is none. Only the loop replaces it
+
+	ctx        context.Context // ends with the loop
+	stop       context.CancelFunc
+	working    sync.WaitGroup
+	signIns    atomic.Int32  // that wait or are being exchanged
+	exchanging chan struct{} // a place for each exchange
+
+	mu      sync.Mutex
+	logged  map[string]int // lines since logAt, by their message
+	logAt   time.Duration
+	logouts []string // the ids of the last logout tokens that this server has acknowledged
+}
+
+const (
+	maxExchanges = 16  // at a time. The replica bounds refreshes itself, so sign-ins cannot delay a removal
+	maxSignIns   = 256 // further ones are refused as busy, and repeated
+
+	signInWithin  = 10 * time.Second // with the wait for a place
+	refreshWithin = 30 * time.Second // longer, because an answer that is lost may have the only valid token
+
+	providerLines = 20 // of each message in logfilter.Age: strangers decide how many sign-ins fail
+)
+
+func newProviderWorkers(s *Server) *providerWorkers {
+	w := &providerWorkers{server: s, exchanging: make(chan struct{}, maxExchanges), logged: map[string]int{}}
+	w.ctx, w.stop = context.WithCancel(context.Background())
+	w.client.Store(openid.New(chat.Provider{}))
+	return w
+}
+
+// close cancels all requests, and waits for their goroutines. The loop has ended.
+func (w *providerWorkers) close() {
+	w.stop()
+	w.working.Wait()
+	w.client.Load().Close()
+}
+
+// current returns the provider, as far as this server has applied the log.
+func (w *providerWorkers) current() chat.Provider { return w.client.Load().Provider() }
+
+// page returns the origin to which the provider sends browsers back.
+func (w *providerWorkers) page() string { return w.client.Load().Page() }
+
+// use puts a provider in force.
+func (w *providerWorkers) use(p chat.Provider) {
+	if p.Version != w.current().Version {
+		w.client.Swap(openid.New(p)).Close()
+	}
+}
+
+// clientFor returns the client for a job, whose provider may have been replaced in the same round.
+func (w *providerWorkers) clientFor(p chat.Provider) *openid.Client {
+	if c := w.client.Load(); c.Provider().Version == p.Version {
+		return c
+	}
+	return openid.New(p)
+}
+
+// handOutToProvider begins what the replica asks for. Each job is answered once.
+func (l *loop) handOutToProvider() {
+	w := l.provider
+	for _, job := range l.out.Proofs {
+		if job.Way != chat.ByProvider {
+			continue
+		}
+		secrets, ok := l.secretsOf(job.Conn, job.Call)
+		if !ok || w.signIns.Load() >= maxSignIns {
+			l.again = append(l.again, replica.ProofChecked{ID: job.ID, Busy: true})
+			continue
+		}
+		w.signIns.Add(1)
+		w.working.Go(func() {
+			defer w.signIns.Add(-1)
+			l.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: w.signIn(job.Provider, secrets)}})
+		})
+	}
+	for _, job := range l.out.Refreshes {
+		w.working.Go(func() { l.post(happening{input: w.refresh(job)}) })
+	}
+}
+
+const signInFailed = "a company sign-in has failed"
+
+func (w *providerWorkers) signIn(p chat.Provider, secrets wire.Secrets) chat.Proof {
+	refuse := func(code chat.Code, err error) chat.Proof {
+		w.log(signInFailed, "reason", err)
+		return chat.Proof{Refusal: code}
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, signInWithin)
+	defer cancel()
+	select {
+	case w.exchanging <- struct{}{}:
+		defer func() { <-w.exchanging }()
+	case <-ctx.Done():
+		return refuse(chat.ProviderAway, errors.New("the provider has not answered earlier sign-ins in time"))
+	}
+	secret, err := w.secret()
+	if err != nil {
+		return refuse(chat.ProviderAway, err)
+	}
+	person, err := w.clientFor(p).Exchange(ctx, secret, secrets.Proof)
+	if err != nil {
+		return refuse(openid.CodeOf(err), err)
+	}
+	if len(secrets.Invite) == 0 {
+		w.server.post(happening{reached: func() { w.logRefusal(person) }})
+	}
+	return chat.Proof{Claims: person.Claims}
+}
+
+// logRefusal says why the rules of admission refuse somebody. Apply does not learn what was wrong with an address. The loop calls it.
+func (w *providerWorkers) logRefusal(person openid.Person) {
+	m := w.server.machine
+	if m.Settings() == (chat.Settings{}) { // its rows were discarded just now
+		return
+	}
+	p := m.Chat().Provider()
+	if v := m.Chat().Verdict(person.Claims); v.Code == chat.BadProof {
+		w.log(signInFailed, "reason", "the subject is too long")
+	} else if v.Code == chat.NotAdmitted && len(p.Domains)+len(p.Groups) > 0 {
+		w.log("somebody with a company account is in no allowed domain or group", "subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
+	}
+}
+
+func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
+	ctx, cancel := context.WithTimeout(w.ctx, refreshWithin)
+	defer cancel()
+	var person openid.Person
+	secret, err := w.secret()
+	if err == nil {
+		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
+	}
+	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.server.cfg.WallDate()}
+	switch {
+	case err == nil:
+	case openid.CodeOf(err) == chat.ProofSpent:
+		done.Revoked = true
+		w.server.log.Info("the provider has ended a company sign-in", "subject", job.Subject, "reason", err)
+	case person.RefreshToken != "":
+		w.log("a company sign-in was renewed, but its domain and groups were not checked", "subject", job.Subject, "reason", err)
+	default:
+		done.Trouble = err.Error()
+		w.log("a company sign-in could not be renewed, and goes on", "subject", job.Subject, "reason", err)
+	}
+	return done
+}
+
+func (w *providerWorkers) log(message string, args ...any) {
+	w.mu.Lock()
+	if now := w.server.now(); now-w.logAt >= logfilter.Age {
+		clear(w.logged)
+		w.logAt = now
+	}
+	w.logged[message]++
+	lines := w.logged[message]
+	w.mu.Unlock()
+	if lines <= providerLines && w.ctx.Err() == nil {
+		w.server.log.Warn(message, args...)
+	}
+}
+
+// secret reads the client secret for each request, so a new one needs no restart.
+func (w *providerWorkers) secret() (string, error) {
+	secret, err := openid.ReadSecret(filepath.Join(w.server.cfg.Dir, openid.SecretFile))
+	if err != nil {
+		return "", fmt.Errorf("%s lacks the client secret (%s: %w)", NodeName(w.server.home.ID), openid.SecretFile, err)
+	}
+	return secret, nil
+}
+
+// watchSecret keeps the warning of checkSecret up to date, until ctx ends.
+func (w *providerWorkers) watchSecret(ctx context.Context) {
+	for w.checkSecret(); rest(ctx, time.Second); {
+		w.checkSecret()
+	}
+}
+
+// checkSecret warns on followers too, because any server may lead next.
+func (w *providerWorkers) checkSecret() {
+	const remedy = ". On that server, run parleyd sso set --client-secret-file FILE"
+	warning := ""
+	if p := w.current(); p.Issuer != "" {
+		secret, err := w.secret()
+		if mark := openid.MarkOf(secret); err != nil {
+			warning = fmt.Sprintf("%v, so company sign-in fails while it leads%s", err, remedy)
+		} else if mark != cmp.Or(openid.OptionsOf(p).SecretMark, mark) {
+			warning = "its client secret for company sign-in is not the one that was set last" + remedy
+		}
+	}
+	w.server.warn("client secret", warning)
+}
+
+// describeProvider adds the leader's warnings to a status. Their topics are the cluster's, so the next leader does not tell them again.
+func (l *loop) describeProvider(reply *wire.StatusReply) {
+	page := l.provider.page()
+	if page == "" || reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" {
+		return
+	}
+	warn := func(topic, text string) {
+		reply.WarningTopics, reply.Warnings = append(reply.WarningTopics, "cluster "+topic), append(reply.Warnings, text)
+	}
+	if trouble := l.machine.ProviderTrouble(); trouble != "" {
+		warn("provider", trouble)
+	}
+	if d := l.machine.Chat().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
+		warn("provider page", fmt.Sprintf("company sign-in returns to %s, but the cluster's domain is %s. "+
+			"Change the redirect URI at the provider, and run parleyd sso set --url %s", page, d.Name, "https://"+d.Name))
+	}
+}

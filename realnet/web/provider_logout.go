@@ -1,0 +1,34 @@
+package web
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+
+	"parley/core/chat"
+)
+
+const maxLogout = 16 << 10 // bytes of a request
+
+// providerLogout is the endpoint of OpenID Connect Back-Channel Logout. The token's signature is the only credential, so no
+// cookie and no origin counts.
+func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
+	held := &heldBytes{conn: connOf(r)}
+	defer held.release()
+	body, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxLogout), held))
+	form, _ := url.ParseQuery(string(body))
+	w.Header().Set("Cache-Control", "no-store")
+	if err != nil || !form.Has("logout_token") {
+		writeJSON(w, http.StatusBadRequest, object{"error": "invalid_request", "error_description": "want a form of at most 16 KiB with logout_token"})
+		return
+	}
+	switch code := h.gateway.EndProviderSession(r.Context(), connOf(r), form.Get("logout_token")); code {
+	case chat.OK:
+		w.WriteHeader(http.StatusOK)
+	case chat.ProviderAway:
+		w.Header().Set("Retry-After", "5")
+		writeJSON(w, http.StatusServiceUnavailable, object{"error": "temporarily_unavailable"})
+	default:
+		writeJSON(w, http.StatusBadRequest, object{"error": "invalid_request", "error_description": code})
+	}
+}
