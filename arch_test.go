@@ -104,6 +104,7 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
+	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "realnet/emoji", tests: "core/chat " + examples + " " + rapid},
 	{name: "internal/openid", ours: "core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
@@ -132,6 +133,8 @@ var rooms = []room{
 	{name: "realnet/internal/media", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
 	{name: "realnet/internal/socket", ours: inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
+	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: inRealnet("passkey/passkeytest")},
+	{name: "realnet/internal/passkey/passkeytest"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/words", ours: "realnet/emoji", modules: "golang.org/x/text"},
@@ -145,10 +148,10 @@ var rooms = []room{
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
-		machines + " core/successor internal/openid realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
+	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+		machines + " core/successor internal/onetime internal/openid realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
-		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
+		tests: inRealnet("passkey/passkeytest testport webpush/pushtest") + "core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
@@ -197,7 +200,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/raft " +
+	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica internal/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},
@@ -205,10 +208,10 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
-		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
+		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
-		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+		"cmd/internal/hinttest internal/onetime core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",

@@ -83,6 +83,10 @@ var everyCall = map[string]struct {
 
 	"set_notify":       {command: chat.SetNotify{Parts: chat.NotifyText}},
 	"set_notify_level": {command: chat.SetNotifyLevel{In: chat.Where{Name: chat.General}, Level: chat.NotifyNothing}},
+	"add_factor":       {command: chat.AddFactor{}},
+	"remove_factor":    {command: chat.RemoveFactor{ID: 1}},
+	"reset_factors":    {command: chat.ResetFactors{Name: "victim"}, admin: true},
+	"list_factors":     {query: replica.ListFactors{}},
 	"set_choice":       {command: chat.SetChoice{Key: "star:1", Value: "1"}},
 	"list_choices":     {query: replica.ListChoices{}},
 	"set_room_option":  {command: chat.SetRoomOption{Room: chat.Where{Name: chat.General}, Option: chat.AutoJoin, On: true}},

@@ -145,7 +145,7 @@ func (b *Birth) Token() string {
 	sum := sha256.Sum256(text)
 	prefix := tokenPrefix
 	switch s := b.Settings; {
-	case s.EditAlways || s.HideNames || s.GuestDailyFiles != 0 || s.RequireProvider || s.SessionIdleSec != 0 || s.SessionMaxSec != 0:
+	case s.EditAlways || s.HideNames || s.GuestDailyFiles != 0 || s.RequireProvider || s.SessionIdleSec != 0 || s.SessionMaxSec != 0 || s.RequireFactor:
 		prefix = upkeepPrefix
 	case s.MinPassword != 0 || s.BackupEverySec != 0 || s.BackupKeep != 0:
 		prefix = teamPrefix

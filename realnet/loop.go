@@ -84,6 +84,7 @@ type loop struct {
 	porter    *porter
 	purger    *purger
 	passwords *passwordPool
+	factors   *factorChecker
 	notifier  *notifier
 	conns     map[replica.Conn]*chatSession
 	answers   map[replica.Conn]chan<- replica.Reply // to questions of this process
@@ -109,6 +110,7 @@ func newLoop(s *Server) *loop {
 	l.porter = newPorter(s)
 	l.purger = newPurger(s)
 	l.notifier = newNotifier(s)
+	l.factors = newFactorChecker(s)
 	l.passwords = newPasswordPool(s.cfg.Argon, func(job passwordJob, ok bool, hash string) {
 		s.post(happening{input: passwordAnswer(job, ok, hash)})
 	})
@@ -128,6 +130,7 @@ func (l *loop) close() {
 	l.provider.close()
 	l.notifier.close()
 	l.passwords.close()
+	l.factors.close()
 	l.readers.close()
 	l.searchers.close()
 	l.porter.close()
@@ -435,6 +438,7 @@ func (l *loop) handOut() {
 	}
 	l.handOutToProvider()
 	l.notifier.handOut(o)
+	l.handOutFactors()
 	l.handOutPasswords()
 	l.handOutMatches()
 	l.handOutToClients()

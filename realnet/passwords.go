@@ -111,6 +111,9 @@ func tooShort(cmd chat.Command, s *wire.Secrets, least int) bool {
 	if info.FirstContact { // it has no present password, and gives the new one in its place
 		typed = s.Password
 	}
+	if s.Proof != "" { // without one, the replica refuses a call that has no password
+		least = max(least, 1)
+	}
 	return info.SetsPassword && password.Length(typed) < least
 }
 

@@ -127,6 +127,8 @@ type Server struct {
 	guests   *guests
 	started  time.Time // the origin of the monotonic time the machine is given
 
+	hasPasskeys atomic.Bool // some account has one
+
 	listener      net.Listener
 	grpc          *grpc.Server
 	admin         *admin // nil: none

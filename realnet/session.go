@@ -18,6 +18,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/realnet/internal/passkey"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
@@ -234,6 +235,7 @@ func (s *Server) policy() *wire.Policy {
 		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody), MaxQueue: uint64(set.MaxQueue),
 		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly, Contact: s.texts.Load().contact,
 		TeamName: s.texts.Load().teamName, EditAlways: set.EditAlways,
+		FactorRequired: set.RequireFactor, Passkeys: s.hasPasskeys.Load(),
 	}
 }
 
@@ -319,6 +321,9 @@ func (c *chatSession) calls(list []*wire.Call) error {
 		}
 		call.Conn, call.Origin, call.Command = c.conn, c.origin, withValidKey(call.Command)
 		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
+		if call.Way == chat.ByPasskey {
+			call.Passkey = passkey.Credential([]byte(secrets.Proof))
+		}
 		if call.Secret {
 			h.keep = append(h.keep, keptSecret{call.ID, secrets})
 		}

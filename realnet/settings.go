@@ -18,6 +18,7 @@ func (s *Server) noteSettings() {
 	if s.machine.Settings() == (chat.Settings{}) {
 		return
 	}
+	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(), s.machine.Chat().BackupRecipient()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}

@@ -50,6 +50,7 @@ type extras struct {
 	blockedBy []*account      // … and those who have blocked it
 	profile   *profile        // nil: it is empty
 	notifying *notifying      // nil: it is empty
+	factors   *factors        // nil: it has none
 	choices   []*storedChoice // by entry
 
 	mentionSources []*mentionSource // by room
@@ -111,7 +112,7 @@ type Signup struct {
 func (c Signup) info() Info {
 	return Info{
 		Kind: 1, Name: "signup", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
-		FirstContact: true, Token: c.Token, SetsPassword: true,
+		FirstContact: true, Token: c.Token, SetsPassword: true, Ways: waysOf(ByNewFactor),
 	}
 }
 

@@ -273,6 +273,10 @@ type Account struct {
 
 	Linked  bool `json:"linked,omitempty"`  // it signs in through the provider
 	Removed bool `json:"removed,omitempty"` // the provider has ended its sign-in, and there was none since
+
+	App         bool   `json:"app,omitempty"` // it has an authenticator app
+	Passkeys    int    `json:"passkeys,omitempty"`
+	PasskeyHost string `json:"passkey_host,omitempty"` // the name at which the newest one works
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -287,6 +291,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
 		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
 		shown.TokenHolder = s.tokenHolder(a)
+		a.factors().describe(&shown)
 		link, linked := s.linkOf(a)
 		shown.Linked, shown.Removed = linked, link.removed
 		shown.FileBytes = s.files.bytesOf[a.uid]

@@ -29,6 +29,7 @@ var commands = []Command{
 	React{}, Pin{}, Follow{}, MarkThread{}, SetProfile{}, ConfigureRoom{}, SetRoomOption{}, SetChoice{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	SignIn{}, Prove{}, LinkProvider{}, Unlink{}, ApproveDevice{}, CreateSinglePassword{},
+	AddFactor{}, RemoveFactor{}, ResetFactors{},
 	SetProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},

@@ -18,7 +18,7 @@ func (c Login) info() Info {
 	return Info{
 		Kind: 2, Name: "login", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
 		Account: c.Name, FirstContact: true, Token: c.Token, ChecksPassword: true, WhenFenced: true,
-		Ways: waysOf(ByCode, ByRecoveryCode, BySinglePassword),
+		Ways: waysOf(ByCode, ByRecoveryCode, BySinglePassword, ByNewFactor),
 	}
 }
 
@@ -82,7 +82,7 @@ func (s *State) refuseLogin(x execution, a *account, c Login) Result {
 // refuseDevice judges the caller's proof, and only then tells of the account's other devices.
 func (s *State) refuseDevice(x execution, a *account, takeover bool) Result {
 	if code := s.refuseEntry(x, a); code != OK {
-		return Result{Code: code}
+		return a.refusal(x.at, code)
 	}
 	at, d := x.at, x.device
 	if s.settings.MultiLogin {

@@ -76,6 +76,7 @@ type Settings struct {
 	RequireProvider bool `json:",omitempty"` // members and administrators sign in only through the provider
 	SessionIdleSec  int  `json:",omitempty"` // a person's device ends when it was unused for so long; 0: after 90 days
 	SessionMaxSec   int  `json:",omitempty"` // it ends so long after its sign-in; 0: only company sign-in has a limit
+	RequireFactor   bool `json:",omitempty"` // a password alone lets no person in
 }
 
 // DefaultSettings are those of a new cluster.
@@ -101,6 +102,7 @@ type Identity struct {
 	Linked     bool // it signs in through the provider
 	MustLink   bool // it is not linked, and company sign-in is required of it
 	NoPassword bool
+	MustEnrol  bool // it has no second factor, and one is required of it
 }
 
 // Attachment is what a feed needs to know of the device that wants it.

@@ -13,9 +13,11 @@ type Proof struct {
 	Claims  Claims // ByProvider
 
 	// These are for second factors.
-	Account UID
-	Counter uint64
-	Data    string
+	Account   UID       // whose passkey it is
+	Counter   uint64    // the time step of a code, or the signature counter of a passkey
+	Data      string    // the SHA-256 of a recovery code
+	Challenge uint64    // the position at which a passkey's challenge was issued
+	Factor    NewFactor // ByNewFactor
 }
 
 // The refusals of proofs.
@@ -25,6 +27,7 @@ const (
 	// Rejected: begin the sign-in again. If that fails too, ask an operator.
 	BadProof Code = "E_BAD_PROOF"
 	// ProofSpent means that the provider's code was used already or has expired, or that an operator has changed the provider meanwhile.
+	// For a passkey, its challenge was used or has expired.
 	// Rejected: begin the sign-in again. The page does so once by itself.
 	ProofSpent Code = "E_PROOF_SPENT"
 	// ProofNeeded means that the command changes how the account signs in, and the device has not shown within ten minutes who uses it.
@@ -55,6 +58,8 @@ func (s *State) refuseProof(x execution, a *account) Code {
 		return OK
 	case ByProvider:
 		return cmp.Or(s.refuseClaims(p), s.refuseIdentity(a, p.Claims))
+	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
+		return s.refuseFactorProof(x.at, a, &p)
 	}
 	return BadProof
 }
@@ -64,6 +69,8 @@ func (s *State) spendProof(x execution, a *account) {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, ByRescue, BySinglePassword:
 		s.grants.remove(s, grantKey(a.uid, p.Way))
+	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
+		s.spendFactorProof(x.at, a, &p)
 	case ByProvider:
 		l, _ := s.linkOf(a)
 		s.renewLink(x.at, l, p.Claims)
@@ -93,6 +100,7 @@ func (s *State) originOf(x execution, a *account) origin {
 
 // Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for FreshNs, and its age
 // begins anew. Where company sign-in is required, an account that is not linked yet can use the proof only for a LinkProvider.
+// One that lacks a required second factor can also use it for an AddFactor.
 type Prove struct{}
 
 func (Prove) info() Info {
@@ -112,7 +120,7 @@ func (Prove) apply(s *State, x execution) {
 		x.out.Result.Code = Retry
 		return
 	}
-	if x.out.Result.Code = cmp.Or(s.refuseProof(x, a), s.refuseLinking(a, way)); x.out.Result.Code != OK {
+	if x.out.Result = a.refusal(x.at, cmp.Or(s.refuseProof(x, a), s.refuseLinking(a, way))); x.out.Result.Code != OK {
 		return
 	}
 	in, _ := s.signInOf(x.device)
@@ -151,7 +159,8 @@ const proofMark = "\x80\x00"
 
 func (p *Proof) appendTo(b []byte) []byte {
 	b = appendNumber(appendText(append(b, byte(p.Way)), string(p.Refusal)), p.Version)
-	return appendText(appendNumber(appendNumber(p.Claims.appendTo(b), uint64(p.Account)), p.Counter), p.Data)
+	b = appendText(appendNumber(appendNumber(p.Claims.appendTo(b), uint64(p.Account)), p.Counter), p.Data)
+	return p.Factor.appendTo(appendNumber(b, p.Challenge))
 }
 
 // proof reads the beginning of evidence. It gives nil if that is no proof.
@@ -160,5 +169,5 @@ func (r *reader) proof() *Proof {
 		return nil
 	}
 	r.take(len(proofMark))
-	return &Proof{Way(r.byte()), Code(r.text()), r.number(), r.claims(), UID(r.number()), r.number(), r.text()}
+	return &Proof{Way(r.byte()), Code(r.text()), r.number(), r.claims(), UID(r.number()), r.number(), r.text(), r.number(), r.newFactor()}
 }

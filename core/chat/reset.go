@@ -96,7 +96,7 @@ type UseReset struct {
 func (c UseReset) info() Info {
 	return Info{
 		Kind: 21, Name: "usereset", Level: Teams, From: FromAccounts, Rate: Unlimited,
-		Account: c.Name, FirstContact: true, Token: c.Token, SetsPassword: true, Ways: waysOf(ByCode, ByRecoveryCode),
+		Account: c.Name, FirstContact: true, Token: c.Token, SetsPassword: true, Ways: waysOf(ByCode, ByRecoveryCode, ByNewFactor),
 	}
 }
 
@@ -118,7 +118,7 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	a := s.names[fold(c.Name)]
-	if x.out.Result.Code = s.refuseEntry(x, a); x.out.Result.Code != OK {
+	if x.out.Result = a.refusal(x.at, s.refuseEntry(x, a)); x.out.Result.Code != OK {
 		return
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)

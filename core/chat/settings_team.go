@@ -39,6 +39,7 @@ func (s *Settings) teamList() []setting {
 		{name: requireProviderName, flag: &s.RequireProvider, max: 1, level: Upkeep},
 		{name: "session-idle", number: &s.SessionIdleSec, max: 90 * daySec, level: Upkeep},
 		{name: "session-max", number: &s.SessionMaxSec, max: 365 * daySec, level: Upkeep},
+		{name: "second-factor", flag: &s.RequireFactor, max: 1, level: Upkeep},
 	}
 }
 
@@ -64,6 +65,7 @@ func (s *Settings) teamOptions() []option {
 		{name: requireProviderName, meaning: "whether members must sign in through the identity provider; guests and bots never must", words: []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
 		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days", number: idle, unit: 1, period: true},
 		{name: age.name, meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in", number: age, unit: 1, period: true},
+		{name: "second-factor", meaning: "whether people without company sign-in need a one-time code or a passkey to sign in", words: []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
 	}
 }
 

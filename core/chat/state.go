@@ -61,6 +61,8 @@ type State struct {
 	grants    rowSet[signInGrant]
 	signIns   rowSet[deviceSignIn]
 
+	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
+
 	changed changes
 	chained []byte      // scratch of Chain
 	values  []row.Value // what is left of the block that rows are cut from …
@@ -85,7 +87,7 @@ func (s *State) empty() {
 		names:    map[string]*account{}, deleted: map[string]int64{},
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
-		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{},
+		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{}, passkeyOwners: map[string]*account{},
 	}
 }
 

@@ -31,6 +31,7 @@ var tables = []*table{
 	continuedState, updateState, importNoteState, messageNoteState,
 	sharedMentionState, mentionSourceState,
 	providerState, providerLinkState, claimAddressState, signInGrantState, deviceSignInState,
+	factorState, passkeyState,
 }
 
 // Tables lists the row kinds of the chat.

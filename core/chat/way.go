@@ -5,7 +5,7 @@ package chat
 // Way is how a caller shows who it is.
 type Way uint8
 
-// The ways. The leader's shell checks the first five, and Apply the others.
+// The ways. The leader's shell checks the first five and the last, and Apply the others.
 const (
 	ByPassword       Way = iota // also a bot's token, a signup and a reset link
 	ByProvider                  // the company's identity provider
@@ -16,6 +16,7 @@ const (
 	ByRescue                    // see CreateRescue
 	ByFreshProof                // see Prove
 	BySinglePassword            // see CreateSinglePassword. Clients never name it: they send an ordinary Login
+	ByNewFactor                 // the first code of a new app, or a new passkey: see AddFactor. An account without factors can sign in with it and its password
 )
 
 // Ways is a set of ways.
@@ -54,15 +55,19 @@ func (s *State) refuseWay(a *account, way Way) Code {
 		return CompanySignIn
 	case way == ByProvider: // the proof was given before the provider was turned off
 		return NoProvider
+	case a.hasFactors() && !way.isFactor():
+		return CodeNeeded
+	case s.needsFactor(a) && !way.isFactor():
+		return FactorNeeded
 	case s.mustLink(a):
 		return LinkNeeded
 	}
 	return OK
 }
 
-// refuseLinking is refuseWay for the last proof before an account is linked. It does not ask for what linking will bring.
+// refuseLinking is refuseWay for the last proof before an account is linked, or gets its first factor. It does not ask for what that will bring.
 func (s *State) refuseLinking(a *account, way Way) Code {
-	if code := s.refuseWay(a, way); code != LinkNeeded {
+	if code := s.refuseWay(a, way); code != LinkNeeded && code != FactorNeeded {
 		return code
 	}
 	return OK
@@ -99,6 +104,7 @@ const noPassword = "$none$"
 // removeCredentials takes from an account whatever would outlast its holder's employment.
 func (s *State) removeCredentials(at Stamp, a *account) {
 	s.setCredential(at, a, noPassword)
+	s.dropFactors(a)
 	if lookup(s.resets, a.uid, compareReset) != nil {
 		s.resets = without(s.resets, a.uid, compareReset)
 		s.touchRow(resetLinkTable, rowKey{uint64(a.uid)})
@@ -115,7 +121,9 @@ func (s *State) setCredential(at Stamp, a *account, hash string) {
 }
 
 // hasLocalWay says whether an account's holder could sign in without a provider.
-func (s *State) hasLocalWay(a *account) bool { return a.hash != noPassword }
+func (s *State) hasLocalWay(a *account) bool {
+	return a.hash != noPassword || len(a.factors().passkeys) > 0
+}
 
 // LockedOut lists, by name, the people who have no way in without the provider. It leaves out those who are suspended, or whose sign-in
 // the provider has ended: they should not be offered one.

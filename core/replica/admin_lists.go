@@ -119,6 +119,8 @@ func (r *Reply) lines() int {
 		return len(r.Settings.Settings)
 	case r.Actions != nil:
 		return len(r.Actions.Actions)
+	case r.Factors != nil:
+		return len(r.Factors.List)
 	case r.Choices != nil:
 		return len(r.Choices.List)
 	case r.Hooks != nil:

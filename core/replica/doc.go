@@ -23,7 +23,7 @@
 //
 //   - door.go, callers.go: admission, and who waits for which entry.
 //   - password.go, guess.go, reset.go, rate.go: passwords, and the limits on guesses and floods.
-//   - proof.go: proofs beside a password, or in its place.
+//   - proof.go, factors.go: proofs beside a password, or in its place.
 //   - evidence.go, own_count.go: what the leader reads from the store for a command.
 //   - operator.go: the commands of operators.
 //

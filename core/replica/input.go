@@ -181,7 +181,8 @@ type Call struct {
 
 	Anchor session.Anchor // the newest that the client got: rollback.go
 
-	Way chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see proof.go
+	Way     chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see proof.go
+	Passkey string   // with chat.ByPasskey: the id of the credential that the proof names
 }
 
 // Code is why a server did not admit a call. Packages session and chat have further codes.
@@ -278,6 +279,8 @@ type Reply struct {
 	Choices *ChoiceList // ListChoices
 
 	Belongings *chat.Belongings // ListBelongings
+
+	Factors *chat.FactorList // ListFactors
 }
 
 // Page is a page of names in key order.

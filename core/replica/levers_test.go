@@ -193,6 +193,17 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.call(signInCall(3, chat.ByProvider))
 			return a.do(ada, chat.ResetPassword{Name: "cy"})
 		}},
+		{"E_CODE_NEEDED", true, passwords, provesTimes(1, chat.Proof{})},
+		{"E_CODE_USED", true, passwords, provesTimes(2, chat.Proof{Way: chat.ByCode, Counter: 1})},
+		{"E_BAD_CODE", true, passwords, provesTimes(5, chat.Proof{Way: chat.ByCode, Refusal: chat.BadCode})},
+		{"E_CODES_LOCKED", true, passwords, provesTimes(6, chat.Proof{Way: chat.ByCode, Refusal: chat.BadCode})},
+		{"E_TOO_MANY_PASSKEYS", true, passwords, addsManyPasskeys},
+		{"E_NO_SUCH_FACTOR", true, passwords, func(a *alone) replica.Reply { return a.do(enrolled(a), chat.RemoveFactor{}) }},
+		{"E_FACTOR_NEEDED", true, passwords, func(a *alone) replica.Reply {
+			ada := newest(a)
+			a.operator(chat.Set{Name: "second-factor", Value: "required"})
+			return a.showFactor(ada, chat.Login{Name: "ada"}, chat.Proof{})
+		}},
 		{"E_BAD_INVITE", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateInvite{}) }},
 		{"E_SUSPENDED", true, nil, func(a *alone) replica.Reply {
 			a.do(administrator(a), chat.Suspend{Name: "bob"})

@@ -19,13 +19,15 @@ type CheckProof struct {
 	Call     uint64
 	Way      chat.Way
 	Provider chat.Provider // for chat.ByProvider
+	Seed     string        // for chat.ByCode; empty: the account has no app
+	Passkey  chat.Passkey  // for chat.ByPasskey; zero: nobody has Call.Passkey
 }
 
 // ProofChecked answers a CheckProof. Busy says that the shell has not looked at the proof, so it is not spent.
 type ProofChecked struct {
 	ID    uint64
 	Busy  bool
-	Proof chat.Proof // the replica fills in its Way, and a provider's Version
+	Proof chat.Proof // the replica fills in its Way, Version and Account
 }
 
 func (ProofChecked) isInput() {}
@@ -38,10 +40,14 @@ const NotApproved Code = "E_NOT_APPROVED"
 type pendingProof struct {
 	asked CheckProof
 	waiting
+	owner  chat.UID // of the passkey
+	factor uint64   // the id of the app or the passkey
 }
 
 // isSecondFactor says whether a way goes with a password or a reset link.
-func isSecondFactor(way chat.Way) bool { return way == chat.ByCode || way == chat.ByRecoveryCode }
+func isSecondFactor(way chat.Way) bool {
+	return way == chat.ByCode || way == chat.ByRecoveryCode || way == chat.ByNewFactor
+}
 
 // admitWay takes a command that names a way. It reports false if the command must first pass the stage for passwords.
 func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
@@ -51,6 +57,8 @@ func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
 	case !info.Ways.Has(way) || way == chat.BySinglePassword || m.chat.Settings().OpenAuth:
 		w.evidence.Proof = &chat.Proof{Refusal: chat.BadProof} // Apply refuses this before it looks at any name
 		m.enqueue(*w, out)
+	case way == chat.ByNewFactor && !info.FirstContact: // a fresh proof stands in for the password
+		m.askProof(*w, out)
 	case isSecondFactor(way) || info.SetsPassword:
 		return false
 	case way == chat.ByApproval && m.signsInTo(w) == 0: // it only says to ask again, so an old state does no harm
@@ -96,8 +104,10 @@ func (m *Machine) askProof(w waiting, out *Output) {
 		m.enqueue(w, out)
 		return
 	}
-	d.proofs = append(d.proofs, pendingProof{check, w})
-	out.Proofs = append(out.Proofs, check)
+	p := pendingProof{asked: check, waiting: w}
+	m.findFactor(&p)
+	d.proofs = append(d.proofs, p)
+	out.Proofs = append(out.Proofs, p.asked)
 }
 
 func (m *Machine) proofChecked(in ProofChecked, out *Output) {
@@ -106,6 +116,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 		return
 	}
 	asked, w, proof := m.door.proofs[i].asked, m.door.proofs[i].waiting, in.Proof
+	proof.Account, proof.Version = m.door.proofs[i].owner, m.door.proofs[i].factor
 	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)

@@ -22,7 +22,7 @@ type Query interface {
 var queries = []Query{
 	List{}, History{}, Whoami{}, ListBlocked{}, Search{},
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
-	ListDevices{}, ListAccounts{}, ListAllRooms{}, ListSettings{}, ListBelongings{},
+	ListDevices{}, ListFactors{}, ListAccounts{}, ListAllRooms{}, ListSettings{}, ListBelongings{},
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{}, ListChoices{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
 	ListHooks{}, Post{}, ImportMessages{},

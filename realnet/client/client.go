@@ -91,6 +91,11 @@ type Request struct {
 
 	// Invite is the code that goes with a Signup or a UseReset, and with a Retry of one. Like a password it is stored nowhere.
 	Invite []byte
+
+	// Way and Proof go with a command for which a password is not enough, or not at hand, and with a Retry of it. For example, a Login
+	// of an account with an authenticator app takes chat.ByCode and the six digits. They are stored nowhere.
+	Way   chat.Way
+	Proof string
 }
 
 // Outcome is how a request ended. With Err nil the cluster decided it, and Reply says how, which may

@@ -145,10 +145,14 @@ func (r *Request) done(o Outcome) {
 	}
 }
 
+func (r *Request) secrets(device [32]byte) wire.Secrets {
+	return wire.Secrets{Device: device, Password: r.Password, NewPassword: r.NewPassword, Invite: string(r.Invite), Way: r.Way, Proof: r.Proof}
+}
+
 // input is what the machine needs to know of a request.
 func (c *Client) input(id uint64, o *op) (session.ClientInput, error) {
 	r := &o.request
-	if err := wire.Check(r.Command, r.Query, &wire.Secrets{Password: r.Password, NewPassword: r.NewPassword, Invite: string(r.Invite)}); err != nil {
+	if err := wire.Check(r.Command, r.Query, new(r.secrets(c.cfg.Secret))); err != nil {
 		return nil, err
 	}
 	switch {
@@ -175,11 +179,11 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 	o.command = chat.EncodeCommand(r.Command)
 	in := session.Submit{
 		ID: id, Command: o.command, Timeout: r.Timeout, Patient: r.Patient, Persist: c.cfg.Store != nil,
-		Secret: r.Password != "" || r.NewPassword != "" || len(r.Invite) > 0,
+		Secret: r.Password != "" || r.NewPassword != "" || len(r.Invite) > 0 || r.Way != chat.ByPassword,
 	}
 	info := chat.InfoOf(r.Command)
 	in.First = info.FirstContact && !(c.opened && info.WhenFenced) // a device that is open logs in again under its next number
-	in.Alone = info.ChecksPassword || info.SetsPassword
+	in.Alone = info.ChecksPassword || info.SetsPassword || r.Way != chat.ByPassword
 	in.Again = info.ChecksPassword || info.FirstContact
 	in.Ahead = info.WhenFenced
 	return in
@@ -251,8 +255,7 @@ func (c *Client) send(s *session.ClientSend) {
 		call.Command, err = chat.DecodeCommand(s.Command)
 	}
 	if s.Secret && o != nil {
-		secrets.Password, secrets.NewPassword = o.request.Password, o.request.NewPassword
-		secrets.Invite = string(o.request.Invite)
+		secrets = o.request.secrets(c.cfg.Secret)
 	}
 	if err == nil {
 		c.observeSend(s, o, &call)

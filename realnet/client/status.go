@@ -72,6 +72,9 @@ type ServerPolicy struct {
 	MinPassword        int // characters of a new one
 	InviteOnly         bool
 	Contact            string // whom to ask after forgetting a password, as an administrator wrote it; may be empty
+	TeamName           string // may be empty
+	SignInPage         string // the page at which company sign-in works; empty: it is off
+	Passkeys           bool   // some account has one
 }
 
 // Status asks all servers at the same time, those too that only the cluster told of; each has as
@@ -168,6 +171,7 @@ func policyOf(p *wire.Policy) ServerPolicy {
 		OpenAuth: p.GetOpenAuth(), MultiLogin: p.GetMultiLogin(),
 		ClosedRegistration: p.GetClosedRegistration(), MaxBody: int(p.GetMaxBody()),
 		MinPassword: int(p.GetMinPassword()), InviteOnly: p.GetInviteOnly(), Contact: p.GetContact(),
+		TeamName: p.GetTeamName(), SignInPage: p.GetProviderPage(), Passkeys: p.GetPasskeys(),
 	}
 }
 

@@ -161,6 +161,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetChoices(); v != nil {
 		b = append(appendChoiceListJSON(append(b, `"choices":`...), v), ',')
 	}
+	if v := m.GetFactors(); v != nil {
+		b = append(appendFactorListJSON(append(b, `"factors":`...), v), ',')
+	}
 	if v := m.GetPeople(); v != nil {
 		b = append(appendPeopleJSON(append(b, `"people":`...), v), ',')
 	}
@@ -218,6 +221,11 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(appendText(append(b, `"contact":`...), m.GetContact()), ',')
 	b = append(appendText(append(b, `"teamName":`...), m.GetTeamName()), ',')
 	b = append(strconv.AppendBool(append(b, `"editAlways":`...), m.GetEditAlways()), ',')
+	b = append(strconv.AppendBool(append(b, `"factorRequired":`...), m.GetFactorRequired()), ',')
+	b = append(strconv.AppendBool(append(b, `"passkeys":`...), m.GetPasskeys()), ',')
+	b = append(appendText(append(b, `"providerPage":`...), m.GetProviderPage()), ',')
+	b = append(appendText(append(b, `"providerName":`...), m.GetProviderName()), ',')
+	b = append(strconv.AppendBool(append(b, `"providerRequired":`...), m.GetProviderRequired()), ',')
 	b = append(strconv.AppendUint(append(b, `"maxQueue":`...), m.GetMaxQueue(), 10), ',')
 	return closeJSON(b, '}')
 }
@@ -391,6 +399,7 @@ func appendIdentityJSON(b []byte, m *wire.Identity) []byte {
 	b = append(strconv.AppendBool(append(b, `"linked":`...), m.GetLinked()), ',')
 	b = append(strconv.AppendBool(append(b, `"mustLink":`...), m.GetMustLink()), ',')
 	b = append(strconv.AppendBool(append(b, `"noPassword":`...), m.GetNoPassword()), ',')
+	b = append(strconv.AppendBool(append(b, `"mustEnrol":`...), m.GetMustEnrol()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -487,6 +496,17 @@ func appendChoiceListJSON(b []byte, m *wire.ChoiceList) []byte {
 		b = append(appendChoiceJSON(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
+func appendFactorListJSON(b []byte, m *wire.FactorList) []byte {
+	b = append(b, '{')
+	b = append(b, `"list":[`...)
+	for _, v := range m.GetList() {
+		b = append(appendFactorJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendUint(append(b, `"recovery":`...), uint64(m.GetRecovery()), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -732,6 +752,9 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(appendText(append(b, `"tokenHolder":`...), m.GetTokenHolder()), ',')
 	b = append(strconv.AppendBool(append(b, `"linked":`...), m.GetLinked()), ',')
 	b = append(strconv.AppendBool(append(b, `"removed":`...), m.GetRemoved()), ',')
+	b = append(strconv.AppendBool(append(b, `"app":`...), m.GetApp()), ',')
+	b = append(strconv.AppendUint(append(b, `"passkeys":`...), uint64(m.GetPasskeys()), 10), ',')
+	b = append(appendText(append(b, `"passkeyHost":`...), m.GetPasskeyHost()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -765,6 +788,18 @@ func appendChoiceJSON(b []byte, m *wire.Choice) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"key":`...), m.GetKey()), ',')
 	b = append(appendText(append(b, `"value":`...), m.GetValue()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendFactorJSON(b []byte, m *wire.Factor) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(strconv.AppendBool(append(b, `"passkey":`...), m.GetPasskey()), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(appendText(append(b, `"host":`...), m.GetHost()), ',')
+	b = append(appendBase64(append(b, `"credential":`...), m.GetCredential()), ',')
+	b = append(strconv.AppendInt(append(b, `"added":`...), m.GetAdded(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"used":`...), m.GetUsed(), 10), ',')
 	return closeJSON(b, '}')
 }
 

@@ -82,6 +82,10 @@ declare namespace Sent {
     unlink: Unlink;
     approveDevice: ApproveDevice;
     createSinglePassword: CreateSinglePassword;
+    addFactor: AddFactor;
+    removeFactor: RemoveFactor;
+    resetFactors: ResetFactors;
+    listFactors: ListFactors;
     listAccounts: AccountsRequest;
     listAllRooms: ListAllRooms;
     listSettings: SettingsRequest;
@@ -135,7 +139,8 @@ declare namespace Sent {
     | 'WAY_PASSKEY'
     | 'WAY_APPROVAL'
     | 'WAY_RESCUE'
-    | 'WAY_FRESH_PROOF';
+    | 'WAY_FRESH_PROOF'
+    | 'WAY_NEW_FACTOR';
 
   type Signup = {
     name?: string;
@@ -364,6 +369,18 @@ declare namespace Sent {
   type CreateSinglePassword = {
     hash?: Base64;
   };
+
+  type AddFactor = Record<string, never>;
+
+  type RemoveFactor = {
+    id?: number | `${bigint}`;
+  };
+
+  type ResetFactors = {
+    name?: string;
+  };
+
+  type ListFactors = Record<string, never>;
 
   type AccountsRequest = {
     from?: string;
@@ -697,6 +714,11 @@ declare namespace Received {
     contact: string;
     teamName: string;
     editAlways: boolean;
+    factorRequired: boolean;
+    passkeys: boolean;
+    providerPage: string;
+    providerName: string;
+    providerRequired: boolean;
     maxQueue: number;
   };
 
@@ -883,6 +905,7 @@ declare namespace Received {
     rooms?: RoomList;
     settings?: SettingsReply;
     choices?: ChoiceList;
+    factors?: FactorList;
     people?: People;
     notify?: NotifyState;
     erased?: ErasedList;
@@ -951,6 +974,7 @@ declare namespace Received {
     linked: boolean;
     mustLink: boolean;
     noPassword: boolean;
+    mustEnrol: boolean;
   };
 
   type Found = {
@@ -1030,6 +1054,9 @@ declare namespace Received {
     tokenHolder: string;
     linked: boolean;
     removed: boolean;
+    app: boolean;
+    passkeys: number;
+    passkeyHost: string;
   };
 
   type RoomList = {
@@ -1066,6 +1093,21 @@ declare namespace Received {
   type Choice = {
     key: string;
     value: string;
+  };
+
+  type FactorList = {
+    list: Array<Factor>;
+    recovery: number;
+  };
+
+  type Factor = {
+    id: number;
+    passkey: boolean;
+    name: string;
+    host: string;
+    credential: Base64 | null;
+    added: number;
+    used: number;
   };
 
   type People = {

@@ -31,6 +31,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Reports, err = decodeReports(w.Reports)
 	case w.Actions != nil:
 		r.Actions, err = decodeActions(w.Actions)
+	case w.Factors != nil:
+		r.Factors, err = decodeFactors(w.Factors)
 	case w.Choices != nil:
 		r.Choices, err = decodeChoices(w.Choices)
 	case w.Hooks != nil:
@@ -83,7 +85,8 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	for _, a := range l.Accounts {
 		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended, FileBytes: a.FileBytes,
 			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
-			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder, Linked: a.Linked, Removed: a.Removed})
+			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder, Linked: a.Linked, Removed: a.Removed,
+			App: a.App, Passkeys: uint32(a.Passkeys), PasskeyHost: a.PasskeyHost})
 	}
 	return w
 }
@@ -94,8 +97,8 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(), FileBytes: a.GetFileBytes(),
 			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated(), Guest: a.GetGuest(),
 			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(), TokenHolder: a.GetTokenHolder(),
-			Linked: a.GetLinked(), Removed: a.GetRemoved(),
-		}, errors.Join(text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()))
+			Linked: a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()), PasskeyHost: a.GetPasskeyHost(),
+		}, errors.Join(text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()), text("host", a.GetPasskeyHost()))
 	})
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
 }

@@ -112,6 +112,7 @@ const (
 	Way_WAY_APPROVAL      Way = 5
 	Way_WAY_RESCUE        Way = 6
 	Way_WAY_FRESH_PROOF   Way = 7
+	Way_WAY_NEW_FACTOR    Way = 9
 )
 
 // Enum value maps for Way.
@@ -125,6 +126,7 @@ var (
 		5: "WAY_APPROVAL",
 		6: "WAY_RESCUE",
 		7: "WAY_FRESH_PROOF",
+		9: "WAY_NEW_FACTOR",
 	}
 	Way_value = map[string]int32{
 		"WAY_PASSWORD":      0,
@@ -135,6 +137,7 @@ var (
 		"WAY_APPROVAL":      5,
 		"WAY_RESCUE":        6,
 		"WAY_FRESH_PROOF":   7,
+		"WAY_NEW_FACTOR":    9,
 	}
 )
 
@@ -2496,6 +2499,9 @@ type Account struct {
 	TokenHolder   string                 `protobuf:"bytes,100,opt,name=token_holder,json=tokenHolder,proto3" json:"token_holder,omitempty"` // who got a bot's token; empty: it is not known
 	Linked        bool                   `protobuf:"varint,160,opt,name=linked,proto3" json:"linked,omitempty"`                             // it signs in through the provider
 	Removed       bool                   `protobuf:"varint,161,opt,name=removed,proto3" json:"removed,omitempty"`                           // the provider has ended its sign-in
+	App           bool                   `protobuf:"varint,170,opt,name=app,proto3" json:"app,omitempty"`                                   // it has an authenticator app
+	Passkeys      uint32                 `protobuf:"varint,171,opt,name=passkeys,proto3" json:"passkeys,omitempty"`
+	PasskeyHost   string                 `protobuf:"bytes,172,opt,name=passkey_host,json=passkeyHost,proto3" json:"passkey_host,omitempty"` // the name at which the newest one works
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2640,6 +2646,27 @@ func (x *Account) GetRemoved() bool {
 		return x.Removed
 	}
 	return false
+}
+
+func (x *Account) GetApp() bool {
+	if x != nil {
+		return x.App
+	}
+	return false
+}
+
+func (x *Account) GetPasskeys() uint32 {
+	if x != nil {
+		return x.Passkeys
+	}
+	return 0
+}
+
+func (x *Account) GetPasskeyHost() string {
+	if x != nil {
+		return x.PasskeyHost
+	}
+	return ""
 }
 
 // Missing asks for entries that are damaged, from this one on.
@@ -3763,6 +3790,10 @@ type Call struct {
 	//	*Call_Unlink
 	//	*Call_ApproveDevice
 	//	*Call_CreateSinglePassword
+	//	*Call_AddFactor
+	//	*Call_RemoveFactor
+	//	*Call_ResetFactors
+	//	*Call_ListFactors
 	//	*Call_ListAccounts
 	//	*Call_ListAllRooms
 	//	*Call_ListSettings
@@ -4310,6 +4341,42 @@ func (x *Call) GetCreateSinglePassword() *CreateSinglePassword {
 	if x != nil {
 		if x, ok := x.What.(*Call_CreateSinglePassword); ok {
 			return x.CreateSinglePassword
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetAddFactor() *AddFactor {
+	if x != nil {
+		if x, ok := x.What.(*Call_AddFactor); ok {
+			return x.AddFactor
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetRemoveFactor() *RemoveFactor {
+	if x != nil {
+		if x, ok := x.What.(*Call_RemoveFactor); ok {
+			return x.RemoveFactor
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetResetFactors() *ResetFactors {
+	if x != nil {
+		if x, ok := x.What.(*Call_ResetFactors); ok {
+			return x.ResetFactors
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListFactors() *ListFactors {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListFactors); ok {
+			return x.ListFactors
 		}
 	}
 	return nil
@@ -4870,6 +4937,22 @@ type Call_CreateSinglePassword struct {
 	CreateSinglePassword *CreateSinglePassword `protobuf:"bytes,417,opt,name=create_single_password,json=createSinglePassword,proto3,oneof"`
 }
 
+type Call_AddFactor struct {
+	AddFactor *AddFactor `protobuf:"bytes,440,opt,name=add_factor,json=addFactor,proto3,oneof"`
+}
+
+type Call_RemoveFactor struct {
+	RemoveFactor *RemoveFactor `protobuf:"bytes,441,opt,name=remove_factor,json=removeFactor,proto3,oneof"`
+}
+
+type Call_ResetFactors struct {
+	ResetFactors *ResetFactors `protobuf:"bytes,442,opt,name=reset_factors,json=resetFactors,proto3,oneof"`
+}
+
+type Call_ListFactors struct {
+	ListFactors *ListFactors `protobuf:"bytes,443,opt,name=list_factors,json=listFactors,proto3,oneof"`
+}
+
 type Call_ListAccounts struct {
 	ListAccounts *AccountsRequest `protobuf:"bytes,144,opt,name=list_accounts,json=listAccounts,proto3,oneof"`
 }
@@ -5123,6 +5206,14 @@ func (*Call_Unlink) isCall_What() {}
 func (*Call_ApproveDevice) isCall_What() {}
 
 func (*Call_CreateSinglePassword) isCall_What() {}
+
+func (*Call_AddFactor) isCall_What() {}
+
+func (*Call_RemoveFactor) isCall_What() {}
+
+func (*Call_ResetFactors) isCall_What() {}
+
+func (*Call_ListFactors) isCall_What() {}
 
 func (*Call_ListAccounts) isCall_What() {}
 
@@ -5483,6 +5574,310 @@ func (x *CreateSinglePassword) GetHash() []byte {
 	return nil
 }
 
+type AddFactor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddFactor) Reset() {
+	*x = AddFactor{}
+	mi := &file_parley_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddFactor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddFactor) ProtoMessage() {}
+
+func (x *AddFactor) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddFactor.ProtoReflect.Descriptor instead.
+func (*AddFactor) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{44}
+}
+
+type RemoveFactor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveFactor) Reset() {
+	*x = RemoveFactor{}
+	mi := &file_parley_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveFactor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveFactor) ProtoMessage() {}
+
+func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveFactor.ProtoReflect.Descriptor instead.
+func (*RemoveFactor) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *RemoveFactor) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+type ResetFactors struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetFactors) Reset() {
+	*x = ResetFactors{}
+	mi := &file_parley_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetFactors) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetFactors) ProtoMessage() {}
+
+func (x *ResetFactors) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
+func (*ResetFactors) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *ResetFactors) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ListFactors struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListFactors) Reset() {
+	*x = ListFactors{}
+	mi := &file_parley_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListFactors) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListFactors) ProtoMessage() {}
+
+func (x *ListFactors) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListFactors.ProtoReflect.Descriptor instead.
+func (*ListFactors) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{47}
+}
+
+type FactorList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*Factor              `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`          // the app, then the passkeys from the oldest on
+	Recovery      uint32                 `protobuf:"varint,2,opt,name=recovery,proto3" json:"recovery,omitempty"` // codes that are unused
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FactorList) Reset() {
+	*x = FactorList{}
+	mi := &file_parley_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FactorList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FactorList) ProtoMessage() {}
+
+func (x *FactorList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FactorList.ProtoReflect.Descriptor instead.
+func (*FactorList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *FactorList) GetList() []*Factor {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *FactorList) GetRecovery() uint32 {
+	if x != nil {
+		return x.Recovery
+	}
+	return 0
+}
+
+type Factor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Passkey       bool                   `protobuf:"varint,2,opt,name=passkey,proto3" json:"passkey,omitempty"` // else it is an authenticator app, and lacks the next three
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Host          string                 `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
+	Credential    []byte                 `protobuf:"bytes,5,opt,name=credential,proto3" json:"credential,omitempty"`
+	Added         int64                  `protobuf:"varint,6,opt,name=added,proto3" json:"added,omitempty"` // Unix milliseconds
+	Used          int64                  `protobuf:"varint,7,opt,name=used,proto3" json:"used,omitempty"`   // 0: never
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Factor) Reset() {
+	*x = Factor{}
+	mi := &file_parley_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Factor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Factor) ProtoMessage() {}
+
+func (x *Factor) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Factor.ProtoReflect.Descriptor instead.
+func (*Factor) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *Factor) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Factor) GetPasskey() bool {
+	if x != nil {
+		return x.Passkey
+	}
+	return false
+}
+
+func (x *Factor) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Factor) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *Factor) GetCredential() []byte {
+	if x != nil {
+		return x.Credential
+	}
+	return nil
+}
+
+func (x *Factor) GetAdded() int64 {
+	if x != nil {
+		return x.Added
+	}
+	return 0
+}
+
+func (x *Factor) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -5494,7 +5889,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5506,7 +5901,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5519,7 +5914,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Signup) GetName() string {
@@ -5554,7 +5949,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5566,7 +5961,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5579,7 +5974,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Login) GetName() string {
@@ -5611,7 +6006,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5623,7 +6018,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5636,7 +6031,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 type Passwd struct {
@@ -5648,7 +6043,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +6055,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +6068,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -5691,7 +6086,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5703,7 +6098,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5716,7 +6111,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 type Send struct {
@@ -5733,7 +6128,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5745,7 +6140,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5758,7 +6153,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Send) GetTo() string {
@@ -5811,7 +6206,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5823,7 +6218,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5836,7 +6231,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 type List struct {
@@ -5850,7 +6245,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5862,7 +6257,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5875,7 +6270,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *List) GetPrefix() string {
@@ -5917,7 +6312,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5929,7 +6324,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5942,7 +6337,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *History) GetWith() string {
@@ -6023,7 +6418,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6035,7 +6430,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6048,7 +6443,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -6062,7 +6457,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6074,7 +6469,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6087,7 +6482,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Set) GetName() string {
@@ -6121,7 +6516,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6133,7 +6528,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6146,7 +6541,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Search) GetWords() string {
@@ -6210,7 +6605,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6222,7 +6617,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6235,7 +6630,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -6270,7 +6665,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6282,7 +6677,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6295,7 +6690,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -6329,7 +6724,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6341,7 +6736,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6354,7 +6749,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Block) GetName() string {
@@ -6373,7 +6768,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6385,7 +6780,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6398,7 +6793,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Unblock) GetName() string {
@@ -6416,7 +6811,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6428,7 +6823,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6441,7 +6836,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -6458,7 +6853,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6470,7 +6865,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6483,7 +6878,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -6532,7 +6927,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6544,7 +6939,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6557,7 +6952,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SetRole) GetName() string {
@@ -6590,7 +6985,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6602,7 +6997,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6615,7 +7010,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Suspend) GetName() string {
@@ -6634,7 +7029,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6646,7 +7041,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6659,7 +7054,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Resume) GetName() string {
@@ -6678,7 +7073,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6690,7 +7085,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6703,7 +7098,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -6725,7 +7120,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6737,7 +7132,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6750,7 +7145,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -6783,7 +7178,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6795,7 +7190,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6808,7 +7203,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -6828,7 +7223,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6840,7 +7235,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6853,7 +7248,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -6871,7 +7266,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6883,7 +7278,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6896,7 +7291,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 type InviteList struct {
@@ -6908,7 +7303,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6920,7 +7315,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6933,7 +7328,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -6957,7 +7352,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6969,7 +7364,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6982,7 +7377,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -7038,7 +7433,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7050,7 +7445,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7063,7 +7458,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ListDevices) GetName() string {
@@ -7083,7 +7478,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7095,7 +7490,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7108,7 +7503,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DeviceList) GetName() string {
@@ -7139,7 +7534,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7151,7 +7546,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7164,7 +7559,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Device) GetId() []byte {
@@ -7220,7 +7615,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7232,7 +7627,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7245,7 +7640,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *EndDevices) GetName() string {
@@ -7280,7 +7675,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7292,7 +7687,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7305,7 +7700,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CreateReset) GetName() string {
@@ -7340,7 +7735,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7352,7 +7747,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7365,7 +7760,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *UseReset) GetName() string {
@@ -7398,7 +7793,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7410,7 +7805,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7423,7 +7818,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -7443,7 +7838,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7455,7 +7850,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7468,7 +7863,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -7501,7 +7896,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7513,7 +7908,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7526,7 +7921,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -7597,7 +7992,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7609,7 +8004,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7622,7 +8017,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Where) GetName() string {
@@ -7653,7 +8048,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7665,7 +8060,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7678,7 +8073,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -7734,7 +8129,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7746,7 +8141,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7759,7 +8154,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -7793,7 +8188,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7805,7 +8200,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7818,7 +8213,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -7846,7 +8241,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7858,7 +8253,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7871,7 +8266,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -7907,7 +8302,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7919,7 +8314,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7932,7 +8327,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -7974,7 +8369,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7986,7 +8381,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7999,7 +8394,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -8032,7 +8427,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8439,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8452,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -8100,7 +8495,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8112,7 +8507,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8125,7 +8520,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -8317,7 +8712,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8329,7 +8724,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8342,7 +8737,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -8399,7 +8794,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8411,7 +8806,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8424,7 +8819,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -8469,7 +8864,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8481,7 +8876,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8494,7 +8889,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *React) GetIn() *Where {
@@ -8536,7 +8931,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8548,7 +8943,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8561,7 +8956,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -8596,7 +8991,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8608,7 +9003,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8621,7 +9016,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -8656,7 +9051,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8668,7 +9063,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8681,7 +9076,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -8717,7 +9112,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8729,7 +9124,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8742,7 +9137,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -8784,7 +9179,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8796,7 +9191,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8809,7 +9204,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -8845,7 +9240,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8857,7 +9252,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8870,7 +9265,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -8904,7 +9299,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8916,7 +9311,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8929,7 +9324,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -8954,7 +9349,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8966,7 +9361,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8979,7 +9374,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 type ChoiceList struct {
@@ -8991,7 +9386,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9003,7 +9398,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9016,7 +9411,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -9036,7 +9431,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9048,7 +9443,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9061,7 +9456,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Choice) GetKey() string {
@@ -9091,7 +9486,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9103,7 +9498,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9116,7 +9511,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -9158,7 +9553,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9170,7 +9565,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9183,7 +9578,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -9217,7 +9612,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9229,7 +9624,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9242,7 +9637,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *People) GetList() []*Person {
@@ -9278,7 +9673,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9290,7 +9685,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9303,7 +9698,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -9393,7 +9788,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9405,7 +9800,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9418,7 +9813,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -9447,7 +9842,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9459,7 +9854,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9472,7 +9867,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -9522,7 +9917,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9534,7 +9929,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9547,7 +9942,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -9632,7 +10027,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9644,7 +10039,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9657,7 +10052,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -9699,7 +10094,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9711,7 +10106,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9724,7 +10119,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -9770,7 +10165,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9782,7 +10177,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9795,7 +10190,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -9902,7 +10297,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9914,7 +10309,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9927,7 +10322,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -9967,7 +10362,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9979,7 +10374,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9992,7 +10387,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -10016,7 +10411,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10028,7 +10423,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10041,7 +10436,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -10103,7 +10498,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10115,7 +10510,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10128,7 +10523,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -10240,7 +10635,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10252,7 +10647,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10265,7 +10660,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -10294,7 +10689,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10306,7 +10701,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10319,7 +10714,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Member) GetId() uint64 {
@@ -10349,20 +10744,25 @@ type Policy struct {
 	OpenAuth           bool                   `protobuf:"varint,1,opt,name=open_auth,json=openAuth,proto3" json:"open_auth,omitempty"` // no passwords
 	MultiLogin         bool                   `protobuf:"varint,2,opt,name=multi_login,json=multiLogin,proto3" json:"multi_login,omitempty"`
 	ClosedRegistration bool                   `protobuf:"varint,3,opt,name=closed_registration,json=closedRegistration,proto3" json:"closed_registration,omitempty"`
-	MaxBody            uint64                 `protobuf:"varint,4,opt,name=max_body,json=maxBody,proto3" json:"max_body,omitempty"`             // bytes
-	MinPassword        uint32                 `protobuf:"varint,5,opt,name=min_password,json=minPassword,proto3" json:"min_password,omitempty"` // characters of a new one
-	InviteOnly         bool                   `protobuf:"varint,6,opt,name=invite_only,json=inviteOnly,proto3" json:"invite_only,omitempty"`    // a signup needs an invite
-	Contact            string                 `protobuf:"bytes,140,opt,name=contact,proto3" json:"contact,omitempty"`                           // whom to ask for a reset link, as an administrator wrote it; may be empty
-	TeamName           string                 `protobuf:"bytes,141,opt,name=team_name,json=teamName,proto3" json:"team_name,omitempty"`         // may be empty
-	EditAlways         bool                   `protobuf:"varint,142,opt,name=edit_always,json=editAlways,proto3" json:"edit_always,omitempty"`  // authors may edit at any age
-	MaxQueue           uint64                 `protobuf:"varint,300,opt,name=max_queue,json=maxQueue,proto3" json:"max_queue,omitempty"`        // events that may wait for a device's acknowledgement
+	MaxBody            uint64                 `protobuf:"varint,4,opt,name=max_body,json=maxBody,proto3" json:"max_body,omitempty"`                              // bytes
+	MinPassword        uint32                 `protobuf:"varint,5,opt,name=min_password,json=minPassword,proto3" json:"min_password,omitempty"`                  // characters of a new one
+	InviteOnly         bool                   `protobuf:"varint,6,opt,name=invite_only,json=inviteOnly,proto3" json:"invite_only,omitempty"`                     // a signup needs an invite
+	Contact            string                 `protobuf:"bytes,140,opt,name=contact,proto3" json:"contact,omitempty"`                                            // whom to ask for a reset link, as an administrator wrote it; may be empty
+	TeamName           string                 `protobuf:"bytes,141,opt,name=team_name,json=teamName,proto3" json:"team_name,omitempty"`                          // may be empty
+	EditAlways         bool                   `protobuf:"varint,142,opt,name=edit_always,json=editAlways,proto3" json:"edit_always,omitempty"`                   // authors may edit at any age
+	FactorRequired     bool                   `protobuf:"varint,170,opt,name=factor_required,json=factorRequired,proto3" json:"factor_required,omitempty"`       // the setting second-factor
+	Passkeys           bool                   `protobuf:"varint,171,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                                         // some account has one
+	ProviderPage       string                 `protobuf:"bytes,190,opt,name=provider_page,json=providerPage,proto3" json:"provider_page,omitempty"`              // the origin at which company sign-in works; empty: it is off
+	ProviderName       string                 `protobuf:"bytes,191,opt,name=provider_name,json=providerName,proto3" json:"provider_name,omitempty"`              // for the button; may be empty
+	ProviderRequired   bool                   `protobuf:"varint,192,opt,name=provider_required,json=providerRequired,proto3" json:"provider_required,omitempty"` // only guests and bots sign in without it
+	MaxQueue           uint64                 `protobuf:"varint,300,opt,name=max_queue,json=maxQueue,proto3" json:"max_queue,omitempty"`                         // events that may wait for a device's acknowledgement
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10374,7 +10774,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10387,7 +10787,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -10453,6 +10853,41 @@ func (x *Policy) GetEditAlways() bool {
 	return false
 }
 
+func (x *Policy) GetFactorRequired() bool {
+	if x != nil {
+		return x.FactorRequired
+	}
+	return false
+}
+
+func (x *Policy) GetPasskeys() bool {
+	if x != nil {
+		return x.Passkeys
+	}
+	return false
+}
+
+func (x *Policy) GetProviderPage() string {
+	if x != nil {
+		return x.ProviderPage
+	}
+	return ""
+}
+
+func (x *Policy) GetProviderName() string {
+	if x != nil {
+		return x.ProviderName
+	}
+	return ""
+}
+
+func (x *Policy) GetProviderRequired() bool {
+	if x != nil {
+		return x.ProviderRequired
+	}
+	return false
+}
+
 func (x *Policy) GetMaxQueue() uint64 {
 	if x != nil {
 		return x.MaxQueue
@@ -10488,6 +10923,7 @@ type Reply struct {
 	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                   // ListAllRooms
 	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`             // list_settings
 	Choices       *ChoiceList            `protobuf:"bytes,144,opt,name=choices,proto3" json:"choices,omitempty"`               // ListChoices
+	Factors       *FactorList            `protobuf:"bytes,170,opt,name=factors,proto3" json:"factors,omitempty"`               // ListFactors
 	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                 // ListPeople
 	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                 // ShowNotify
 	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                 // ListErased
@@ -10502,7 +10938,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10514,7 +10950,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10527,7 +10963,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -10705,6 +11141,13 @@ func (x *Reply) GetChoices() *ChoiceList {
 	return nil
 }
 
+func (x *Reply) GetFactors() *FactorList {
+	if x != nil {
+		return x.Factors
+	}
+	return nil
+}
+
 func (x *Reply) GetPeople() *People {
 	if x != nil {
 		return x.People
@@ -10786,7 +11229,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10798,7 +11241,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10811,7 +11254,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Result) GetCode() string {
@@ -10937,7 +11380,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10949,7 +11392,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10962,7 +11405,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Page) GetNames() []string {
@@ -11000,7 +11443,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11012,7 +11455,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11025,7 +11468,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -11126,13 +11569,14 @@ type Identity struct {
 	Linked        bool                   `protobuf:"varint,160,opt,name=linked,proto3" json:"linked,omitempty"`                     // it signs in through the provider
 	MustLink      bool                   `protobuf:"varint,161,opt,name=must_link,json=mustLink,proto3" json:"must_link,omitempty"` // it does not, and company sign-in is required
 	NoPassword    bool                   `protobuf:"varint,162,opt,name=no_password,json=noPassword,proto3" json:"no_password,omitempty"`
+	MustEnrol     bool                   `protobuf:"varint,170,opt,name=must_enrol,json=mustEnrol,proto3" json:"must_enrol,omitempty"` // it has no second factor, and one is required
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11144,7 +11588,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11157,7 +11601,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -11244,6 +11688,13 @@ func (x *Identity) GetNoPassword() bool {
 	return false
 }
 
+func (x *Identity) GetMustEnrol() bool {
+	if x != nil {
+		return x.MustEnrol
+	}
+	return false
+}
+
 // Message is one message as it is stored.
 type Message struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11271,7 +11722,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11283,7 +11734,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11296,7 +11747,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -11442,7 +11893,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11454,7 +11905,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11467,7 +11918,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -11542,7 +11993,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11554,7 +12005,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11567,7 +12018,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -11646,7 +12097,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11658,7 +12109,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11671,7 +12122,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -11815,7 +12266,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11827,7 +12278,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11840,7 +12291,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -11894,7 +12345,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11906,7 +12357,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11919,7 +12370,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -11995,7 +12446,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12007,7 +12458,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12020,7 +12471,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -12435,7 +12886,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12447,7 +12898,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12460,7 +12911,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -12514,7 +12965,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12526,7 +12977,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12539,7 +12990,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *OldName) GetName() string {
@@ -12592,7 +13043,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12604,7 +13055,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12617,7 +13068,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 type RevokeDomainReply struct {
@@ -12631,7 +13082,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12643,7 +13094,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12656,7 +13107,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -12693,7 +13144,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12705,7 +13156,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12718,7 +13169,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -12772,7 +13223,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12784,7 +13235,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12797,7 +13248,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -12860,7 +13311,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12872,7 +13323,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12885,7 +13336,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -12924,7 +13375,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12936,7 +13387,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12949,7 +13400,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -13056,7 +13507,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13068,7 +13519,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13081,7 +13532,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -13120,7 +13571,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13132,7 +13583,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13145,7 +13596,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 type UpgradeRequest struct {
@@ -13156,7 +13607,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13168,7 +13619,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13181,7 +13632,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 type UpgradeReply struct {
@@ -13193,7 +13644,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13205,7 +13656,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13218,7 +13669,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -13239,7 +13690,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13251,7 +13702,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13264,7 +13715,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -13294,7 +13745,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13306,7 +13757,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13319,7 +13770,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -13365,7 +13816,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13377,7 +13828,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13390,7 +13841,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *File) GetKey() string {
@@ -13451,7 +13902,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13463,7 +13914,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13476,7 +13927,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -13495,7 +13946,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13507,7 +13958,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13520,7 +13971,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -13543,7 +13994,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13555,7 +14006,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13568,7 +14019,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -13617,7 +14068,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13629,7 +14080,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13642,7 +14093,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -13677,7 +14128,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13689,7 +14140,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13702,7 +14153,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -13731,7 +14182,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13743,7 +14194,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13756,7 +14207,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -13799,7 +14250,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13811,7 +14262,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13824,7 +14275,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -13858,7 +14309,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13870,7 +14321,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13883,7 +14334,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -13909,7 +14360,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13921,7 +14372,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13934,7 +14385,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -13962,7 +14413,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13974,7 +14425,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13987,7 +14438,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -14063,7 +14514,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14075,7 +14526,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14088,7 +14539,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -14136,7 +14587,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14148,7 +14599,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14161,7 +14612,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -14322,7 +14773,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14334,7 +14785,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14347,7 +14798,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -14375,7 +14826,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14387,7 +14838,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14400,7 +14851,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -14433,7 +14884,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14445,7 +14896,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14458,7 +14909,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -14477,7 +14928,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14489,7 +14940,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14502,7 +14953,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -14523,7 +14974,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14535,7 +14986,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14548,7 +14999,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -14582,7 +15033,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14594,7 +15045,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14607,7 +15058,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -14633,7 +15084,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14645,7 +15096,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14658,7 +15109,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -14676,7 +15127,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14688,7 +15139,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14701,7 +15152,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 type OutsideReply struct {
@@ -14720,7 +15171,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14732,7 +15183,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14745,7 +15196,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -14818,7 +15269,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14830,7 +15281,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14843,7 +15294,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -14895,7 +15346,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14907,7 +15358,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14920,7 +15371,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -14980,7 +15431,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14992,7 +15443,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15005,7 +15456,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -15065,7 +15516,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15077,7 +15528,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15090,7 +15541,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -15152,7 +15603,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15164,7 +15615,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15177,7 +15628,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -15204,7 +15655,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15216,7 +15667,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15229,7 +15680,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -15255,7 +15706,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15267,7 +15718,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15280,7 +15731,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -15297,7 +15748,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15309,7 +15760,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15322,7 +15773,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -15368,7 +15819,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15380,7 +15831,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15393,7 +15844,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 type ShowNotify struct {
@@ -15404,7 +15855,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15416,7 +15867,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15429,7 +15880,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -15441,7 +15892,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15453,7 +15904,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15466,7 +15917,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 type NotifyState struct {
@@ -15484,7 +15935,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15496,7 +15947,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15509,7 +15960,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -15571,7 +16022,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15583,7 +16034,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15596,7 +16047,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -15625,7 +16076,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15637,7 +16088,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15650,7 +16101,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -15697,7 +16148,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15709,7 +16160,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15722,7 +16173,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -15784,7 +16235,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15796,7 +16247,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15809,7 +16260,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -15837,7 +16288,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15849,7 +16300,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15862,7 +16313,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -15896,7 +16347,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15908,7 +16359,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15921,7 +16372,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -15948,7 +16399,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15960,7 +16411,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15973,7 +16424,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -16000,7 +16451,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16012,7 +16463,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16025,7 +16476,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 type EraseUser struct {
@@ -16038,7 +16489,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16050,7 +16501,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16063,7 +16514,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *EraseUser) GetName() string {
@@ -16091,7 +16542,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16103,7 +16554,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16116,7 +16567,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -16149,7 +16600,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16161,7 +16612,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16174,7 +16625,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -16197,7 +16648,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16209,7 +16660,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16222,7 +16673,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -16270,7 +16721,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16282,7 +16733,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16295,7 +16746,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -16325,7 +16776,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16337,7 +16788,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16350,7 +16801,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -16406,7 +16857,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16418,7 +16869,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16431,7 +16882,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -16513,7 +16964,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16525,7 +16976,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16538,7 +16989,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -16559,7 +17010,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16571,7 +17022,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16584,7 +17035,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -16621,7 +17072,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16633,7 +17084,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16646,7 +17097,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -16694,7 +17145,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +17157,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +17170,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -16746,7 +17197,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16758,7 +17209,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16771,7 +17222,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -16801,7 +17252,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16813,7 +17264,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16826,7 +17277,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -16886,7 +17337,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16898,7 +17349,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16911,7 +17362,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -17010,7 +17461,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17022,7 +17473,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17035,7 +17486,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -17068,7 +17519,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17080,7 +17531,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17093,7 +17544,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -17112,7 +17563,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17124,7 +17575,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17137,7 +17588,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -17156,7 +17607,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17168,7 +17619,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17181,7 +17632,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -17208,7 +17659,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17220,7 +17671,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17233,7 +17684,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -17310,7 +17761,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17322,7 +17773,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17335,7 +17786,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -17367,7 +17818,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17379,7 +17830,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17392,7 +17843,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Offboard) GetName() string {
@@ -17446,7 +17897,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17458,7 +17909,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17471,7 +17922,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -17506,7 +17957,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17518,7 +17969,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17531,7 +17982,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -17657,7 +18108,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17669,7 +18120,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17682,7 +18133,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *CreateBot) GetName() string {
@@ -17709,7 +18160,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17721,7 +18172,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17734,7 +18185,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -17762,7 +18213,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17774,7 +18225,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17787,7 +18238,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -17812,7 +18263,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17824,7 +18275,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17837,7 +18288,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 type ImportSiteReply struct {
@@ -17849,7 +18300,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17861,7 +18312,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17874,7 +18325,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -17894,7 +18345,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17906,7 +18357,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17919,7 +18370,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -17945,7 +18396,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17957,7 +18408,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17970,7 +18421,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -17989,7 +18440,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18001,7 +18452,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18014,7 +18465,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -18037,7 +18488,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18049,7 +18500,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18062,7 +18513,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -18222,7 +18673,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xa8\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xfc\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -18240,7 +18691,10 @@ const file_parley_proto_rawDesc = "" +
 	"\tunclaimed\x18\xa4\x02 \x01(\bR\tunclaimed\x12!\n" +
 	"\ftoken_holder\x18d \x01(\tR\vtokenHolder\x12\x17\n" +
 	"\x06linked\x18\xa0\x01 \x01(\bR\x06linked\x12\x19\n" +
-	"\aremoved\x18\xa1\x01 \x01(\bR\aremoved\"\x1d\n" +
+	"\aremoved\x18\xa1\x01 \x01(\bR\aremoved\x12\x11\n" +
+	"\x03app\x18\xaa\x01 \x01(\bR\x03app\x12\x1b\n" +
+	"\bpasskeys\x18\xab\x01 \x01(\rR\bpasskeys\x12\"\n" +
+	"\fpasskey_host\x18\xac\x01 \x01(\tR\vpasskeyHost\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -18319,7 +18773,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xfa'\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xf2)\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -18381,7 +18835,12 @@ const file_parley_proto_rawDesc = "" +
 	"\rlink_provider\x18\x9e\x03 \x01(\v2\x17.parley.v1.LinkProviderH\x00R\flinkProvider\x12,\n" +
 	"\x06unlink\x18\x9f\x03 \x01(\v2\x11.parley.v1.UnlinkH\x00R\x06unlink\x12B\n" +
 	"\x0eapprove_device\x18\xa0\x03 \x01(\v2\x18.parley.v1.ApproveDeviceH\x00R\rapproveDevice\x12X\n" +
-	"\x16create_single_password\x18\xa1\x03 \x01(\v2\x1f.parley.v1.CreateSinglePasswordH\x00R\x14createSinglePassword\x12B\n" +
+	"\x16create_single_password\x18\xa1\x03 \x01(\v2\x1f.parley.v1.CreateSinglePasswordH\x00R\x14createSinglePassword\x126\n" +
+	"\n" +
+	"add_factor\x18\xb8\x03 \x01(\v2\x14.parley.v1.AddFactorH\x00R\taddFactor\x12?\n" +
+	"\rremove_factor\x18\xb9\x03 \x01(\v2\x17.parley.v1.RemoveFactorH\x00R\fremoveFactor\x12?\n" +
+	"\rreset_factors\x18\xba\x03 \x01(\v2\x17.parley.v1.ResetFactorsH\x00R\fresetFactors\x12<\n" +
+	"\flist_factors\x18\xbb\x03 \x01(\v2\x16.parley.v1.ListFactorsH\x00R\vlistFactors\x12B\n" +
 	"\rlist_accounts\x18\x90\x01 \x01(\v2\x1a.parley.v1.AccountsRequestH\x00R\flistAccounts\x12@\n" +
 	"\x0elist_all_rooms\x18\x91\x01 \x01(\v2\x17.parley.v1.ListAllRoomsH\x00R\flistAllRooms\x12B\n" +
 	"\rlist_settings\x18\x92\x01 \x01(\v2\x1a.parley.v1.SettingsRequestH\x00R\flistSettings\x12)\n" +
@@ -18454,7 +18913,27 @@ const file_parley_proto_rawDesc = "" +
 	"\rApproveDevice\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\"*\n" +
 	"\x14CreateSinglePassword\x12\x12\n" +
-	"\x04hash\x18\x01 \x01(\fR\x04hash\"J\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\"\v\n" +
+	"\tAddFactor\"\x1e\n" +
+	"\fRemoveFactor\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"\"\n" +
+	"\fResetFactors\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\r\n" +
+	"\vListFactors\"O\n" +
+	"\n" +
+	"FactorList\x12%\n" +
+	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.FactorR\x04list\x12\x1a\n" +
+	"\brecovery\x18\x02 \x01(\rR\brecovery\"\xa4\x01\n" +
+	"\x06Factor\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
+	"\apasskey\x18\x02 \x01(\bR\apasskey\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
+	"\x04host\x18\x04 \x01(\tR\x04host\x12\x1e\n" +
+	"\n" +
+	"credential\x18\x05 \x01(\fR\n" +
+	"credential\x12\x14\n" +
+	"\x05added\x18\x06 \x01(\x03R\x05added\x12\x12\n" +
+	"\x04used\x18\a \x01(\x03R\x04used\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
@@ -18816,7 +19295,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\xcf\x02\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\x90\x04\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -18829,8 +19308,13 @@ const file_parley_proto_rawDesc = "" +
 	"\acontact\x18\x8c\x01 \x01(\tR\acontact\x12\x1c\n" +
 	"\tteam_name\x18\x8d\x01 \x01(\tR\bteamName\x12 \n" +
 	"\vedit_always\x18\x8e\x01 \x01(\bR\n" +
-	"editAlways\x12\x1c\n" +
-	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\x89\n" +
+	"editAlways\x12(\n" +
+	"\x0ffactor_required\x18\xaa\x01 \x01(\bR\x0efactorRequired\x12\x1b\n" +
+	"\bpasskeys\x18\xab\x01 \x01(\bR\bpasskeys\x12$\n" +
+	"\rprovider_page\x18\xbe\x01 \x01(\tR\fproviderPage\x12$\n" +
+	"\rprovider_name\x18\xbf\x01 \x01(\tR\fproviderName\x12,\n" +
+	"\x11provider_required\x18\xc0\x01 \x01(\bR\x10providerRequired\x12\x1c\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\xbb\n" +
 	"\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
@@ -18858,7 +19342,8 @@ const file_parley_proto_rawDesc = "" +
 	"\baccounts\x18\x8d\x01 \x01(\v2\x18.parley.v1.AccountsReplyR\baccounts\x12*\n" +
 	"\x05rooms\x18\x8e\x01 \x01(\v2\x13.parley.v1.RoomListR\x05rooms\x125\n" +
 	"\bsettings\x18\x8f\x01 \x01(\v2\x18.parley.v1.SettingsReplyR\bsettings\x120\n" +
-	"\achoices\x18\x90\x01 \x01(\v2\x15.parley.v1.ChoiceListR\achoices\x12*\n" +
+	"\achoices\x18\x90\x01 \x01(\v2\x15.parley.v1.ChoiceListR\achoices\x120\n" +
+	"\afactors\x18\xaa\x01 \x01(\v2\x15.parley.v1.FactorListR\afactors\x12*\n" +
 	"\x06people\x18\xd2\x01 \x01(\v2\x11.parley.v1.PeopleR\x06people\x12/\n" +
 	"\x06notify\x18\xfa\x01 \x01(\v2\x16.parley.v1.NotifyStateR\x06notify\x12.\n" +
 	"\x06erased\x18\x8e\x02 \x01(\v2\x15.parley.v1.ErasedListR\x06erased\x124\n" +
@@ -18903,7 +19388,7 @@ const file_parley_proto_rawDesc = "" +
 	"\aauthors\x18\n" +
 	" \x03(\tR\aauthors\x12\x1a\n" +
 	"\bnamesake\x18\v \x01(\x03R\bnamesake\x12\x13\n" +
-	"\x04more\x18\xd2\x01 \x01(\bR\x04more\"\xa5\x02\n" +
+	"\x04more\x18\xd2\x01 \x01(\bR\x04more\"\xc5\x02\n" +
 	"\bIdentity\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -18917,7 +19402,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x06linked\x18\xa0\x01 \x01(\bR\x06linked\x12\x1c\n" +
 	"\tmust_link\x18\xa1\x01 \x01(\bR\bmustLink\x12 \n" +
 	"\vno_password\x18\xa2\x01 \x01(\bR\n" +
-	"noPassword\"\x8f\x04\n" +
+	"noPassword\x12\x1e\n" +
+	"\n" +
+	"must_enrol\x18\xaa\x01 \x01(\bR\tmustEnrol\"\x8f\x04\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -19497,7 +19984,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x14RAFT_KIND_SUCCESSORS\x10\b\x12\x18\n" +
 	"\x14RAFT_KIND_READ_INDEX\x10\t\x12\x1e\n" +
 	"\x1aRAFT_KIND_READ_INDEX_REPLY\x10\n" +
-	"*\x96\x01\n" +
+	"*\xaa\x01\n" +
 	"\x03Way\x12\x10\n" +
 	"\fWAY_PASSWORD\x10\x00\x12\x10\n" +
 	"\fWAY_PROVIDER\x10\x01\x12\f\n" +
@@ -19507,7 +19994,8 @@ const file_parley_proto_rawDesc = "" +
 	"\fWAY_APPROVAL\x10\x05\x12\x0e\n" +
 	"\n" +
 	"WAY_RESCUE\x10\x06\x12\x13\n" +
-	"\x0fWAY_FRESH_PROOF\x10\a*Q\n" +
+	"\x0fWAY_FRESH_PROOF\x10\a\x12\x12\n" +
+	"\x0eWAY_NEW_FACTOR\x10\t*Q\n" +
 	"\tPlacement\x12\x1a\n" +
 	"\x16PLACEMENT_CONVERSATION\x10\x00\x12\x14\n" +
 	"\x10PLACEMENT_THREAD\x10\x01\x12\x12\n" +
@@ -19639,7 +20127,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 220)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 226)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -19698,182 +20186,188 @@ var file_parley_proto_goTypes = []any{
 	(*Unlink)(nil),               // 54: parley.v1.Unlink
 	(*ApproveDevice)(nil),        // 55: parley.v1.ApproveDevice
 	(*CreateSinglePassword)(nil), // 56: parley.v1.CreateSinglePassword
-	(*Signup)(nil),               // 57: parley.v1.Signup
-	(*Login)(nil),                // 58: parley.v1.Login
-	(*Logout)(nil),               // 59: parley.v1.Logout
-	(*Passwd)(nil),               // 60: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 61: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 62: parley.v1.Send
-	(*Void)(nil),                 // 63: parley.v1.Void
-	(*List)(nil),                 // 64: parley.v1.List
-	(*History)(nil),              // 65: parley.v1.History
-	(*Whoami)(nil),               // 66: parley.v1.Whoami
-	(*Set)(nil),                  // 67: parley.v1.Set
-	(*Search)(nil),               // 68: parley.v1.Search
-	(*Found)(nil),                // 69: parley.v1.Found
-	(*Hit)(nil),                  // 70: parley.v1.Hit
-	(*Block)(nil),                // 71: parley.v1.Block
-	(*Unblock)(nil),              // 72: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 73: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 74: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 75: parley.v1.SetRole
-	(*Suspend)(nil),              // 76: parley.v1.Suspend
-	(*Resume)(nil),               // 77: parley.v1.Resume
-	(*ResetPassword)(nil),        // 78: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 79: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 80: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 81: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 82: parley.v1.ListInvites
-	(*InviteList)(nil),           // 83: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 84: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 85: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 86: parley.v1.DeviceList
-	(*Device)(nil),               // 87: parley.v1.Device
-	(*EndDevices)(nil),           // 88: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 89: parley.v1.CreateReset
-	(*UseReset)(nil),             // 90: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 91: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 92: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 93: parley.v1.RoomOverview
-	(*Where)(nil),                // 94: parley.v1.Where
-	(*ChangeRoom)(nil),           // 95: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 96: parley.v1.Edit
-	(*Unsend)(nil),               // 97: parley.v1.Unsend
-	(*MarkRead)(nil),             // 98: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 99: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 100: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 101: parley.v1.ListMembers
-	(*Summary)(nil),              // 102: parley.v1.Summary
-	(*RoomMember)(nil),           // 103: parley.v1.RoomMember
-	(*Listing)(nil),              // 104: parley.v1.Listing
-	(*React)(nil),                // 105: parley.v1.React
-	(*Pin)(nil),                  // 106: parley.v1.Pin
-	(*Follow)(nil),               // 107: parley.v1.Follow
-	(*MarkThread)(nil),           // 108: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 109: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 110: parley.v1.ConfigureRoom
-	(*SetRoomOption)(nil),        // 111: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 112: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 113: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 114: parley.v1.ChoiceList
-	(*Choice)(nil),               // 115: parley.v1.Choice
-	(*ListMessages)(nil),         // 116: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 117: parley.v1.ListPeople
-	(*People)(nil),               // 118: parley.v1.People
-	(*Person)(nil),               // 119: parley.v1.Person
-	(*Typing)(nil),               // 120: parley.v1.Typing
-	(*Typist)(nil),               // 121: parley.v1.Typist
-	(*Activity)(nil),             // 122: parley.v1.Activity
-	(*Reaction)(nil),             // 123: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 124: parley.v1.ActivityChange
-	(*Attach)(nil),               // 125: parley.v1.Attach
-	(*Ack)(nil),                  // 126: parley.v1.Ack
-	(*Detach)(nil),               // 127: parley.v1.Detach
-	(*ServerFrame)(nil),          // 128: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 129: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 130: parley.v1.Ancestor
-	(*Member)(nil),               // 131: parley.v1.Member
-	(*Policy)(nil),               // 132: parley.v1.Policy
-	(*Reply)(nil),                // 133: parley.v1.Reply
-	(*Result)(nil),               // 134: parley.v1.Result
-	(*Page)(nil),                 // 135: parley.v1.Page
-	(*Thread)(nil),               // 136: parley.v1.Thread
-	(*Identity)(nil),             // 137: parley.v1.Identity
-	(*Message)(nil),              // 138: parley.v1.Message
-	(*Event)(nil),                // 139: parley.v1.Event
-	(*Attached)(nil),             // 140: parley.v1.Attached
-	(*Push)(nil),                 // 141: parley.v1.Push
-	(*Closing)(nil),              // 142: parley.v1.Closing
-	(*StatusRequest)(nil),        // 143: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 144: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 145: parley.v1.DomainStatus
-	(*OldName)(nil),              // 146: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 147: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 148: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 149: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 150: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 151: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 152: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 153: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 154: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 155: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 156: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 157: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 158: parley.v1.BackupHead
-	(*File)(nil),                 // 159: parley.v1.File
-	(*DropFile)(nil),             // 160: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 161: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 162: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 163: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 164: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 165: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 166: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 167: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 168: parley.v1.FilePart
-	(*FileReport)(nil),           // 169: parley.v1.FileReport
-	(*FileCount)(nil),            // 170: parley.v1.FileCount
-	(*FileStatus)(nil),           // 171: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 172: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 173: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 174: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 175: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 176: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 177: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 178: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 179: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 180: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 181: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 182: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 183: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 184: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 185: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 186: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 187: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 188: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 189: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 190: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 191: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 192: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 193: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 194: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 195: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 196: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 197: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 198: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 199: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 200: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 201: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 202: parley.v1.SetRetention
-	(*ListErased)(nil),           // 203: parley.v1.ListErased
-	(*ErasedList)(nil),           // 204: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 205: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 206: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 207: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 208: parley.v1.ListReports
-	(*ReportList)(nil),           // 209: parley.v1.ReportList
-	(*Report)(nil),               // 210: parley.v1.Report
-	(*ListActions)(nil),          // 211: parley.v1.ListActions
-	(*ActionList)(nil),           // 212: parley.v1.ActionList
-	(*Action)(nil),               // 213: parley.v1.Action
-	(*ErasureStatus)(nil),        // 214: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 215: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 216: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 217: parley.v1.ListHooks
-	(*HookList)(nil),             // 218: parley.v1.HookList
-	(*Hook)(nil),                 // 219: parley.v1.Hook
-	(*TakeHook)(nil),             // 220: parley.v1.TakeHook
-	(*Offboard)(nil),             // 221: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 222: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 223: parley.v1.Belongings
-	(*CreateBot)(nil),            // 224: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 225: parley.v1.SetBotToken
-	(*Relay)(nil),                // 226: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 227: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 228: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 229: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 230: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 231: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 232: parley.v1.PostCounts
+	(*AddFactor)(nil),            // 57: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 58: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 59: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 60: parley.v1.ListFactors
+	(*FactorList)(nil),           // 61: parley.v1.FactorList
+	(*Factor)(nil),               // 62: parley.v1.Factor
+	(*Signup)(nil),               // 63: parley.v1.Signup
+	(*Login)(nil),                // 64: parley.v1.Login
+	(*Logout)(nil),               // 65: parley.v1.Logout
+	(*Passwd)(nil),               // 66: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 67: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 68: parley.v1.Send
+	(*Void)(nil),                 // 69: parley.v1.Void
+	(*List)(nil),                 // 70: parley.v1.List
+	(*History)(nil),              // 71: parley.v1.History
+	(*Whoami)(nil),               // 72: parley.v1.Whoami
+	(*Set)(nil),                  // 73: parley.v1.Set
+	(*Search)(nil),               // 74: parley.v1.Search
+	(*Found)(nil),                // 75: parley.v1.Found
+	(*Hit)(nil),                  // 76: parley.v1.Hit
+	(*Block)(nil),                // 77: parley.v1.Block
+	(*Unblock)(nil),              // 78: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 79: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 80: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 81: parley.v1.SetRole
+	(*Suspend)(nil),              // 82: parley.v1.Suspend
+	(*Resume)(nil),               // 83: parley.v1.Resume
+	(*ResetPassword)(nil),        // 84: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 85: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 86: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 87: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 88: parley.v1.ListInvites
+	(*InviteList)(nil),           // 89: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 90: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 91: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 92: parley.v1.DeviceList
+	(*Device)(nil),               // 93: parley.v1.Device
+	(*EndDevices)(nil),           // 94: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 95: parley.v1.CreateReset
+	(*UseReset)(nil),             // 96: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 97: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 98: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 99: parley.v1.RoomOverview
+	(*Where)(nil),                // 100: parley.v1.Where
+	(*ChangeRoom)(nil),           // 101: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 102: parley.v1.Edit
+	(*Unsend)(nil),               // 103: parley.v1.Unsend
+	(*MarkRead)(nil),             // 104: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 105: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 106: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 107: parley.v1.ListMembers
+	(*Summary)(nil),              // 108: parley.v1.Summary
+	(*RoomMember)(nil),           // 109: parley.v1.RoomMember
+	(*Listing)(nil),              // 110: parley.v1.Listing
+	(*React)(nil),                // 111: parley.v1.React
+	(*Pin)(nil),                  // 112: parley.v1.Pin
+	(*Follow)(nil),               // 113: parley.v1.Follow
+	(*MarkThread)(nil),           // 114: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 115: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 116: parley.v1.ConfigureRoom
+	(*SetRoomOption)(nil),        // 117: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 118: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 119: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 120: parley.v1.ChoiceList
+	(*Choice)(nil),               // 121: parley.v1.Choice
+	(*ListMessages)(nil),         // 122: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 123: parley.v1.ListPeople
+	(*People)(nil),               // 124: parley.v1.People
+	(*Person)(nil),               // 125: parley.v1.Person
+	(*Typing)(nil),               // 126: parley.v1.Typing
+	(*Typist)(nil),               // 127: parley.v1.Typist
+	(*Activity)(nil),             // 128: parley.v1.Activity
+	(*Reaction)(nil),             // 129: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 130: parley.v1.ActivityChange
+	(*Attach)(nil),               // 131: parley.v1.Attach
+	(*Ack)(nil),                  // 132: parley.v1.Ack
+	(*Detach)(nil),               // 133: parley.v1.Detach
+	(*ServerFrame)(nil),          // 134: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 135: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 136: parley.v1.Ancestor
+	(*Member)(nil),               // 137: parley.v1.Member
+	(*Policy)(nil),               // 138: parley.v1.Policy
+	(*Reply)(nil),                // 139: parley.v1.Reply
+	(*Result)(nil),               // 140: parley.v1.Result
+	(*Page)(nil),                 // 141: parley.v1.Page
+	(*Thread)(nil),               // 142: parley.v1.Thread
+	(*Identity)(nil),             // 143: parley.v1.Identity
+	(*Message)(nil),              // 144: parley.v1.Message
+	(*Event)(nil),                // 145: parley.v1.Event
+	(*Attached)(nil),             // 146: parley.v1.Attached
+	(*Push)(nil),                 // 147: parley.v1.Push
+	(*Closing)(nil),              // 148: parley.v1.Closing
+	(*StatusRequest)(nil),        // 149: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 150: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 151: parley.v1.DomainStatus
+	(*OldName)(nil),              // 152: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 153: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 154: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 155: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 156: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 157: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 158: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 159: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 160: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 161: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 162: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 163: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 164: parley.v1.BackupHead
+	(*File)(nil),                 // 165: parley.v1.File
+	(*DropFile)(nil),             // 166: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 167: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 168: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 169: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 170: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 171: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 172: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 173: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 174: parley.v1.FilePart
+	(*FileReport)(nil),           // 175: parley.v1.FileReport
+	(*FileCount)(nil),            // 176: parley.v1.FileCount
+	(*FileStatus)(nil),           // 177: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 178: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 179: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 180: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 181: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 182: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 183: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 184: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 185: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 186: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 187: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 188: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 189: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 190: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 191: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 192: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 193: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 194: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 195: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 196: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 197: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 198: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 199: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 200: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 201: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 202: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 203: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 204: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 205: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 206: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 207: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 208: parley.v1.SetRetention
+	(*ListErased)(nil),           // 209: parley.v1.ListErased
+	(*ErasedList)(nil),           // 210: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 211: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 212: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 213: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 214: parley.v1.ListReports
+	(*ReportList)(nil),           // 215: parley.v1.ReportList
+	(*Report)(nil),               // 216: parley.v1.Report
+	(*ListActions)(nil),          // 217: parley.v1.ListActions
+	(*ActionList)(nil),           // 218: parley.v1.ActionList
+	(*Action)(nil),               // 219: parley.v1.Action
+	(*ErasureStatus)(nil),        // 220: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 221: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 222: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 223: parley.v1.ListHooks
+	(*HookList)(nil),             // 224: parley.v1.HookList
+	(*Hook)(nil),                 // 225: parley.v1.Hook
+	(*TakeHook)(nil),             // 226: parley.v1.TakeHook
+	(*Offboard)(nil),             // 227: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 228: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 229: parley.v1.Belongings
+	(*CreateBot)(nil),            // 230: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 231: parley.v1.SetBotToken
+	(*Relay)(nil),                // 232: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 233: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 234: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 235: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 236: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 237: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 238: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -19900,9 +20394,9 @@ var file_parley_proto_depIdxs = []int32{
 	28,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	22,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	121, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	169, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	226, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	127, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	175, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	232, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
 	38,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
@@ -19913,285 +20407,291 @@ var file_parley_proto_depIdxs = []int32{
 	41,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
 	49,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
 	50,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	125, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	126, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	127, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	131, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	132, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	133, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
 	48,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
 	1,   // 41: parley.v1.Call.way:type_name -> parley.v1.Way
-	57,  // 42: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	58,  // 43: parley.v1.Call.login:type_name -> parley.v1.Login
-	59,  // 44: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	60,  // 45: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	61,  // 46: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	62,  // 47: parley.v1.Call.send:type_name -> parley.v1.Send
-	63,  // 48: parley.v1.Call.void:type_name -> parley.v1.Void
-	71,  // 49: parley.v1.Call.block:type_name -> parley.v1.Block
-	72,  // 50: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	74,  // 51: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	75,  // 52: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	76,  // 53: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	77,  // 54: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	78,  // 55: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	95,  // 56: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	96,  // 57: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	97,  // 58: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	98,  // 59: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	99,  // 60: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	100, // 61: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	101, // 62: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	79,  // 63: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	80,  // 64: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	64,  // 65: parley.v1.Call.list:type_name -> parley.v1.List
-	65,  // 66: parley.v1.Call.history:type_name -> parley.v1.History
-	66,  // 67: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	73,  // 68: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	67,  // 69: parley.v1.Call.set:type_name -> parley.v1.Set
-	68,  // 70: parley.v1.Call.search:type_name -> parley.v1.Search
-	81,  // 71: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	82,  // 72: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	85,  // 73: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	88,  // 74: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	89,  // 75: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	90,  // 76: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	63,  // 42: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	64,  // 43: parley.v1.Call.login:type_name -> parley.v1.Login
+	65,  // 44: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	66,  // 45: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	67,  // 46: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	68,  // 47: parley.v1.Call.send:type_name -> parley.v1.Send
+	69,  // 48: parley.v1.Call.void:type_name -> parley.v1.Void
+	77,  // 49: parley.v1.Call.block:type_name -> parley.v1.Block
+	78,  // 50: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	80,  // 51: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	81,  // 52: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	82,  // 53: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	83,  // 54: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	84,  // 55: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	101, // 56: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	102, // 57: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	103, // 58: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	104, // 59: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	105, // 60: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	106, // 61: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	107, // 62: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	85,  // 63: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	86,  // 64: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	70,  // 65: parley.v1.Call.list:type_name -> parley.v1.List
+	71,  // 66: parley.v1.Call.history:type_name -> parley.v1.History
+	72,  // 67: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	79,  // 68: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	73,  // 69: parley.v1.Call.set:type_name -> parley.v1.Set
+	74,  // 70: parley.v1.Call.search:type_name -> parley.v1.Search
+	87,  // 71: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	88,  // 72: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	91,  // 73: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	94,  // 74: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	95,  // 75: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	96,  // 76: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
 	51,  // 77: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
 	52,  // 78: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
 	53,  // 79: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
 	54,  // 80: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
 	55,  // 81: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
 	56,  // 82: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	32,  // 83: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	91,  // 84: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	29,  // 85: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	105, // 86: parley.v1.Call.react:type_name -> parley.v1.React
-	106, // 87: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	107, // 88: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	108, // 89: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	109, // 90: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	110, // 91: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	116, // 92: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	117, // 93: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	120, // 94: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	111, // 95: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	112, // 96: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	113, // 97: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	160, // 98: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	161, // 99: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	185, // 100: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	186, // 101: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	187, // 102: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	188, // 103: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	189, // 104: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	190, // 105: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	191, // 106: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	196, // 107: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	197, // 108: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	198, // 109: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	199, // 110: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	201, // 111: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	202, // 112: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	203, // 113: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	206, // 114: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	208, // 115: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	211, // 116: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	200, // 117: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	215, // 118: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	216, // 119: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	217, // 120: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	224, // 121: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	225, // 122: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	221, // 123: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	220, // 124: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	222, // 125: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	2,   // 126: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	70,  // 127: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	138, // 128: parley.v1.Hit.message:type_name -> parley.v1.Message
-	84,  // 129: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	87,  // 130: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	93,  // 131: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 132: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	94,  // 133: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	94,  // 134: parley.v1.Edit.in:type_name -> parley.v1.Where
-	94,  // 135: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	94,  // 136: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	94,  // 137: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	94,  // 138: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	102, // 139: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	103, // 140: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	94,  // 141: parley.v1.React.in:type_name -> parley.v1.Where
-	94,  // 142: parley.v1.Pin.in:type_name -> parley.v1.Where
-	94,  // 143: parley.v1.Follow.in:type_name -> parley.v1.Where
-	94,  // 144: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 145: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	94,  // 146: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	94,  // 147: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 148: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	115, // 149: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	6,   // 150: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	94,  // 151: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	119, // 152: parley.v1.People.list:type_name -> parley.v1.Person
-	94,  // 153: parley.v1.Typing.in:type_name -> parley.v1.Where
-	123, // 154: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	122, // 155: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	44,  // 156: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	129, // 157: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	140, // 158: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	141, // 159: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	133, // 160: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	142, // 161: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	131, // 162: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	132, // 163: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	130, // 164: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	7,   // 165: parley.v1.Reply.class:type_name -> parley.v1.Class
-	134, // 166: parley.v1.Reply.result:type_name -> parley.v1.Result
-	135, // 167: parley.v1.Reply.page:type_name -> parley.v1.Page
-	136, // 168: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	137, // 169: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	69,  // 170: parley.v1.Reply.found:type_name -> parley.v1.Found
-	104, // 171: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	83,  // 172: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	86,  // 173: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	33,  // 174: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	92,  // 175: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	30,  // 176: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	114, // 177: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	118, // 178: parley.v1.Reply.people:type_name -> parley.v1.People
-	192, // 179: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	204, // 180: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	207, // 181: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	209, // 182: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	212, // 183: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	218, // 184: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	223, // 185: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	138, // 186: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 187: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	122, // 188: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	159, // 189: parley.v1.Message.files:type_name -> parley.v1.File
-	8,   // 190: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	139, // 191: parley.v1.Push.event:type_name -> parley.v1.Event
-	138, // 192: parley.v1.Push.message:type_name -> parley.v1.Message
-	102, // 193: parley.v1.Push.read:type_name -> parley.v1.Summary
-	124, // 194: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	121, // 195: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	9,   // 196: parley.v1.Closing.why:type_name -> parley.v1.Why
-	10,  // 197: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	152, // 198: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	132, // 199: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	153, // 200: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	151, // 201: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	145, // 202: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	150, // 203: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	171, // 204: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	194, // 205: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	214, // 206: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	232, // 207: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	149, // 208: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	146, // 209: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	158, // 210: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	41,  // 211: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	162, // 212: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	133, // 213: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	159, // 214: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	133, // 215: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	159, // 216: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	170, // 217: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	170, // 218: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	170, // 219: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	170, // 220: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	170, // 221: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	170, // 222: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	170, // 223: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	173, // 224: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	159, // 225: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	183, // 226: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	183, // 227: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	184, // 228: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	94,  // 229: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	11,  // 230: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	184, // 231: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	193, // 232: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	11,  // 233: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	195, // 234: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	94,  // 235: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	94,  // 236: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	94,  // 237: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	205, // 238: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	12,  // 239: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	170, // 240: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	210, // 241: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	70,  // 242: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	213, // 243: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	94,  // 244: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	94,  // 245: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	219, // 246: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	93,  // 247: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	219, // 248: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	84,  // 249: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	87,  // 250: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	15,  // 251: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	20,  // 252: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	167, // 253: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	13,  // 254: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	47,  // 255: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	143, // 256: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	163, // 257: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	165, // 258: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	154, // 259: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	29,  // 260: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	32,  // 261: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	82,  // 262: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	85,  // 263: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	222, // 264: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	91,  // 265: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	155, // 266: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	28,  // 267: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	22,  // 268: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	174, // 269: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	175, // 270: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	177, // 271: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	179, // 272: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	147, // 273: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	181, // 274: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	206, // 275: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	227, // 276: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	231, // 277: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	229, // 278: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	163, // 279: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	165, // 280: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	15,  // 281: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	21,  // 282: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	168, // 283: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	14,  // 284: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	128, // 285: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	144, // 286: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	164, // 287: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	166, // 288: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	157, // 289: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	30,  // 290: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	33,  // 291: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	83,  // 292: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	133, // 293: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	133, // 294: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	92,  // 295: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	156, // 296: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	133, // 297: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	19,  // 298: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	172, // 299: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	176, // 300: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	178, // 301: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	180, // 302: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	148, // 303: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	182, // 304: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	133, // 305: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	228, // 306: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	133, // 307: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	230, // 308: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	164, // 309: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	166, // 310: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	281, // [281:311] is the sub-list for method output_type
-	251, // [251:281] is the sub-list for method input_type
-	251, // [251:251] is the sub-list for extension type_name
-	251, // [251:251] is the sub-list for extension extendee
-	0,   // [0:251] is the sub-list for field type_name
+	57,  // 83: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	58,  // 84: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	59,  // 85: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	60,  // 86: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	32,  // 87: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	97,  // 88: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	29,  // 89: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	111, // 90: parley.v1.Call.react:type_name -> parley.v1.React
+	112, // 91: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	113, // 92: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	114, // 93: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	115, // 94: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	116, // 95: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	122, // 96: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	123, // 97: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	126, // 98: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	117, // 99: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	118, // 100: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	119, // 101: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	166, // 102: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	167, // 103: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	191, // 104: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	192, // 105: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	193, // 106: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	194, // 107: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	195, // 108: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	196, // 109: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	197, // 110: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	202, // 111: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	203, // 112: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	204, // 113: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	205, // 114: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	207, // 115: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	208, // 116: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	209, // 117: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	212, // 118: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	214, // 119: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	217, // 120: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	206, // 121: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	221, // 122: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	222, // 123: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	223, // 124: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	230, // 125: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	231, // 126: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	227, // 127: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	226, // 128: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	228, // 129: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	62,  // 130: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 131: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	76,  // 132: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	144, // 133: parley.v1.Hit.message:type_name -> parley.v1.Message
+	90,  // 134: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	93,  // 135: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	99,  // 136: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 137: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	100, // 138: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	100, // 139: parley.v1.Edit.in:type_name -> parley.v1.Where
+	100, // 140: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	100, // 141: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	100, // 142: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	100, // 143: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	108, // 144: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	109, // 145: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	100, // 146: parley.v1.React.in:type_name -> parley.v1.Where
+	100, // 147: parley.v1.Pin.in:type_name -> parley.v1.Where
+	100, // 148: parley.v1.Follow.in:type_name -> parley.v1.Where
+	100, // 149: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 150: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	100, // 151: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	100, // 152: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 153: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	121, // 154: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	6,   // 155: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	100, // 156: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	125, // 157: parley.v1.People.list:type_name -> parley.v1.Person
+	100, // 158: parley.v1.Typing.in:type_name -> parley.v1.Where
+	129, // 159: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	128, // 160: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	44,  // 161: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	135, // 162: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	146, // 163: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	147, // 164: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	139, // 165: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	148, // 166: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	137, // 167: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	138, // 168: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	136, // 169: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	7,   // 170: parley.v1.Reply.class:type_name -> parley.v1.Class
+	140, // 171: parley.v1.Reply.result:type_name -> parley.v1.Result
+	141, // 172: parley.v1.Reply.page:type_name -> parley.v1.Page
+	142, // 173: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	143, // 174: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	75,  // 175: parley.v1.Reply.found:type_name -> parley.v1.Found
+	110, // 176: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	89,  // 177: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	92,  // 178: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	33,  // 179: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	98,  // 180: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	30,  // 181: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	120, // 182: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	61,  // 183: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	124, // 184: parley.v1.Reply.people:type_name -> parley.v1.People
+	198, // 185: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	210, // 186: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	213, // 187: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	215, // 188: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	218, // 189: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	224, // 190: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	229, // 191: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	144, // 192: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 193: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	128, // 194: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	165, // 195: parley.v1.Message.files:type_name -> parley.v1.File
+	8,   // 196: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	145, // 197: parley.v1.Push.event:type_name -> parley.v1.Event
+	144, // 198: parley.v1.Push.message:type_name -> parley.v1.Message
+	108, // 199: parley.v1.Push.read:type_name -> parley.v1.Summary
+	130, // 200: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	127, // 201: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	9,   // 202: parley.v1.Closing.why:type_name -> parley.v1.Why
+	10,  // 203: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	158, // 204: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	138, // 205: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	159, // 206: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	157, // 207: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	151, // 208: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	156, // 209: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	177, // 210: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	200, // 211: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	220, // 212: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	238, // 213: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	155, // 214: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	152, // 215: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	164, // 216: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	41,  // 217: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	168, // 218: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	139, // 219: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	165, // 220: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	139, // 221: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	165, // 222: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	176, // 223: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	176, // 224: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	176, // 225: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	176, // 226: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	176, // 227: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	176, // 228: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	176, // 229: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	179, // 230: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	165, // 231: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	189, // 232: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	189, // 233: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	190, // 234: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	100, // 235: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	11,  // 236: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	190, // 237: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	199, // 238: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	11,  // 239: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	201, // 240: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	100, // 241: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	100, // 242: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	100, // 243: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	211, // 244: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	12,  // 245: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	176, // 246: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	216, // 247: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	76,  // 248: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	219, // 249: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	100, // 250: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	100, // 251: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	225, // 252: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	99,  // 253: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	225, // 254: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	90,  // 255: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	93,  // 256: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	15,  // 257: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	20,  // 258: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	173, // 259: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	13,  // 260: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	47,  // 261: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	149, // 262: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	169, // 263: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	171, // 264: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	160, // 265: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	29,  // 266: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	32,  // 267: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	88,  // 268: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	91,  // 269: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	228, // 270: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	97,  // 271: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	161, // 272: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	28,  // 273: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	22,  // 274: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	180, // 275: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	181, // 276: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	183, // 277: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	185, // 278: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	153, // 279: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	187, // 280: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	212, // 281: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	233, // 282: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	237, // 283: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	235, // 284: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	169, // 285: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	171, // 286: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	15,  // 287: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	21,  // 288: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	174, // 289: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	14,  // 290: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	134, // 291: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	150, // 292: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	170, // 293: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	172, // 294: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	163, // 295: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	30,  // 296: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	33,  // 297: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	89,  // 298: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	139, // 299: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	139, // 300: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	98,  // 301: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	162, // 302: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	139, // 303: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	19,  // 304: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	178, // 305: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	182, // 306: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	184, // 307: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	186, // 308: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	154, // 309: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	188, // 310: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	139, // 311: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	234, // 312: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	139, // 313: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	236, // 314: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	170, // 315: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	172, // 316: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	287, // [287:317] is the sub-list for method output_type
+	257, // [257:287] is the sub-list for method input_type
+	257, // [257:257] is the sub-list for extension type_name
+	257, // [257:257] is the sub-list for extension extendee
+	0,   // [0:257] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -20258,6 +20758,10 @@ func file_parley_proto_init() {
 		(*Call_Unlink)(nil),
 		(*Call_ApproveDevice)(nil),
 		(*Call_CreateSinglePassword)(nil),
+		(*Call_AddFactor)(nil),
+		(*Call_RemoveFactor)(nil),
+		(*Call_ResetFactors)(nil),
+		(*Call_ListFactors)(nil),
 		(*Call_ListAccounts)(nil),
 		(*Call_ListAllRooms)(nil),
 		(*Call_ListSettings)(nil),
@@ -20308,7 +20812,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   220,
+			NumMessages:   226,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -129,6 +129,8 @@ func (r *reader) reply() *Reply {
 			m.Settings = once(&in, m.Settings, &SettingsReply{})
 		case 144<<3 | block:
 			m.Choices = once(&in, m.Choices, &ChoiceList{})
+		case 170<<3 | block:
+			m.Factors = once(&in, m.Factors, &FactorList{})
 		case 210<<3 | block:
 			m.People = once(&in, m.People, &People{})
 		case 250<<3 | block:

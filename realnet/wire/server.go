@@ -37,6 +37,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.People, w.Notify = encodePeople(r.People), encodeNotifyState(r.Notify)
 	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
 	w.Choices = encodeChoices(r.Choices)
+	w.Factors = encodeFactors(r.Factors)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	w.Hooks = encodeHooks(r.Hooks)
 	w.Belongings = encodeBelongings(r.Belongings)
@@ -45,7 +46,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	}
 	if id := r.Identity; id != nil {
 		w.Identity = &Identity{
-			Linked: id.Linked, MustLink: id.MustLink, NoPassword: id.NoPassword,
+			Linked: id.Linked, MustLink: id.MustLink, NoPassword: id.NoPassword, MustEnrol: id.MustEnrol,
 			Uid: uint64(id.UID), Name: id.Name, Epoch: id.Epoch, Label: id.Label,
 			Cursor: id.Cursor, Queued: id.Queued, Admin: id.Admin, Guest: id.Guest, Bot: id.Bot,
 		}
@@ -209,7 +210,7 @@ func names(pair [2]string) error {
 
 func decodeIdentity(w *Identity) (*chat.Identity, error) {
 	id := &chat.Identity{
-		Linked: w.GetLinked(), MustLink: w.GetMustLink(), NoPassword: w.GetNoPassword(),
+		Linked: w.GetLinked(), MustLink: w.GetMustLink(), NoPassword: w.GetNoPassword(), MustEnrol: w.GetMustEnrol(),
 		UID: chat.UID(w.GetUid()), Name: w.GetName(), Epoch: w.GetEpoch(), Label: w.GetLabel(),
 		Cursor: w.GetCursor(), Queued: w.GetQueued(), Admin: w.GetAdmin(), Guest: w.GetGuest(), Bot: w.GetBot(),
 	}

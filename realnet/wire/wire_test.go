@@ -299,6 +299,7 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 14, Found: &replica.Found{Next: 4, Hits: []replica.Hit{{Message: chat.Message{Body: "x", Activity: &anActivity}, In: "ada,bob,cy", Author: "cy"}}}},
 		{ID: 15, Listing: &replica.Listing{OldNames: []string{"#old"}, Conversations: []chat.Summary{{UnreadReplies: 1, Group: true, SharedHistory: true}}}},
 		{ID: 40, Listing: &replica.Listing{Conversations: []chat.Summary{{OwnersOnly: true}, {AutoJoin: true}, {RepliesOnly: true}, {Added: true}}}},
+		{ID: 60, Factors: &chat.FactorList{List: []chat.Factor{{ID: 7, Passkey: true, Name: "phone", Host: "chat.test", Credential: "\xff", Added: 1, Used: 2}}, Recovery: 9}},
 		{ID: 41, Choices: &replica.ChoiceList{List: []chat.Choice{{Key: "star:7", Value: "1"}}}},
 		{ID: 16, People: &replica.People{More: true, List: []chat.Person{{
 			UID: 1, Name: "zoe", DisplayName: "Zoë", Title: "t", Status: "s", Online: true, Admin: true, Guest: true}}}},

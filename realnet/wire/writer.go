@@ -117,6 +117,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Choices != nil {
 		w.rare(144, m.Choices)
 	}
+	if m.Factors != nil {
+		w.rare(170, m.Factors)
+	}
 	if m.People != nil {
 		w.rare(210, m.People)
 	}

@@ -106,7 +106,7 @@ func State(a chat.Account) string {
 	return "offline"
 }
 
-// Remark says what else is to be known of an account: that it is a bot, or was imported and has no password yet. Mostly it is empty.
+// Remark says what else is to be known of an account: that it is a bot, was imported and has no password yet, or how it signs in.
 func Remark(a chat.Account) string {
 	switch {
 	case a.TokenHolder != "":
@@ -117,8 +117,12 @@ func Remark(a chat.Account) string {
 		return "bot without a token"
 	case a.Unclaimed:
 		return "unclaimed"
+	case a.Removed:
+		return "company sign-in ended by the provider"
+	case a.Linked:
+		return "company sign-in"
 	}
-	return ""
+	return factorsOf(a)
 }
 
 // RemarkWithFiles adds how much the account's files take, if it has any. size is that in words.

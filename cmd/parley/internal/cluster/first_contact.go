@@ -24,6 +24,8 @@ func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) 
 	if !s.StdinIsTerminal() {
 		switch d := s.Profile.Device; {
 		case d.Known() && !d.Over: // the login stays
+		case c.Browser:
+			p.Hint += " --browser"
 		case c.Signup:
 			p.Hint += " --name " + c.Name + passwordFlag
 		default:

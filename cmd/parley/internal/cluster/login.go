@@ -30,9 +30,20 @@ type Login struct {
 	Claims bool // with Reset: the link was given as a personal invite
 
 	DisplayName string // that the account gets after a signup; empty: none
+
+	Proof       // with Browser, Name may be empty
+	Rescue bool // Invite is the code of an operator's rescue link
+}
+
+// IsFor says that the login can renew a device of the account called name.
+func (c Login) IsFor(name string) bool {
+	return !c.Signup && !c.Reset && (c.Name == "" || format.SameName(name, c.Name))
 }
 
 func (c Login) command(d *profile.Device) chat.Command {
+	if c.Browser || c.Rescue {
+		return chat.SignIn{Name: c.Name, Token: d.Token(), Label: c.Label, Takeover: c.Takeover}
+	}
 	if c.Signup {
 		return chat.Signup{Name: c.Name, Token: d.Token(), Label: c.Label}
 	}
@@ -48,10 +59,13 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 	if c.Label == "" {
 		c.Label = profile.DefaultLabel()
 	}
+	if err := s.prepareApproval(ctx, &c); err != nil {
+		return replica.Reply{}, err
+	}
 	for range 3 {
 		reply, done, err := s.PrepareLogin(ctx, c)
 		if !done && err == nil {
-			reply, err = s.Await(ctx, client.Request{Command: c.command(s.Profile.Device), Invite: c.Invite}, problem.Details{Name: c.Name}, []string{c.Password})
+			reply, err = s.awaitLogin(ctx, client.Request{Command: c.command(s.Profile.Device)}, c.Name, c)
 		}
 		again, err := s.entered(c, reply, err)
 		if !again {
@@ -64,6 +78,40 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 	}
 	return replica.Reply{}, &problem.Error{Exit: exit.NotApplied, Class: "rejected", Code: "E_RETRY",
 		Text: "the account changed each time it was asked", Hint: "run the command again"}
+}
+
+func (s *Session) awaitLogin(ctx context.Context, r client.Request, name string, c Login) (replica.Reply, error) {
+	if r.Invite = c.Invite; c.Rescue {
+		r.Way = chat.ByRescue
+	}
+	return s.AwaitWith(ctx, r, problem.Details{Name: name}, c.Password, c.Proof)
+}
+
+// prepareApproval avoids the refusals after which a person would have to type another code into the browser.
+func (s *Session) prepareApproval(ctx context.Context, c *Login) error {
+	if !c.Browser {
+		return nil
+	}
+	policy, err := s.Policy(ctx)
+	if err != nil {
+		return err
+	}
+	if !policy.MultiLogin {
+		c.Takeover = true
+		s.Note("this cluster allows one device at a time, so the terminal will take over from the browser")
+	}
+	if !s.Profile.Device.Known() {
+		return nil
+	}
+	if s.Link == nil {
+		if err := s.Connect(); err != nil {
+			return err
+		}
+	}
+	if _, err := s.Identity(ctx); problem.HasCode(err, "E_NO_SESSION") {
+		return s.ForgetEnded()
+	}
+	return nil
 }
 
 // setDisplayName only warns if it fails: the account is there all the same.
@@ -79,7 +127,11 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 		return
 	}
 	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset; an imported account first needs its personal invite"
-	if policy, _ := s.Policy(ctx); policy.Contact != "" { // the hint is of use without it
+	policy, _ := s.Policy(ctx) // the hint is of use without it
+	if policy.SignInPage != "" {
+		p.Hint = "an account with company sign-in has no password, and needs parley login --browser. Otherwise, " + p.Hint
+	}
+	if policy.Contact != "" {
 		p.Hint += ". Whom to ask: " + policy.Contact
 	}
 }
@@ -89,9 +141,9 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
 	d := s.Profile.Device
 	switch {
-	case d == nil, d.Known() && d.Over && (c.Reset || !format.SameName(d.Account, c.Name)):
+	case d == nil, d.Known() && d.Over && (c.Reset || c.Name != "" && !format.SameName(d.Account, c.Name)):
 		return reply, false, s.newDevice(c)
-	case d.Known() && (c.Signup || c.Reset || !format.SameName(d.Account, c.Name)):
+	case d.Known() && !c.IsFor(d.Account):
 		return reply, false, AlreadyLoggedIn(d)
 	case s.Link == nil:
 		if err := s.Connect(); err != nil {
@@ -101,27 +153,36 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	if d.Known() {
 		return reply, false, nil
 	}
-	if c.Reset != slices.ContainsFunc(s.Link.Pending(), usesReset) { // one cannot stand in for the other
+	if !c.canRepeat(d, s.Link.Pending()) {
 		return reply, false, s.newDevice(c)
 	}
 	for _, line := range s.Link.Pending() {
-		if _, err := s.Await(ctx, client.Request{Retry: line.DSeq, Invite: c.Invite}, problem.Details{Name: d.Account}, []string{c.Password}); err != nil {
+		if _, err := s.awaitLogin(ctx, client.Request{Retry: line.DSeq}, d.Account, c); err != nil {
 			return reply, false, err
 		}
 	}
 	if me, err := s.Link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Code == "" && me.Identity != nil {
-		if !format.SameName(me.Identity.Name, c.Name) {
+		if c.Name != "" && !format.SameName(me.Identity.Name, c.Name) {
 			return reply, false, &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
 				Hint: "parley logout first, or use another --profile"}
 		}
 		me.Result.UID, me.Result.Cursor, me.Result.Queued = me.Identity.UID, me.Identity.Cursor, me.Identity.Queued
+		me.Result.Label = me.Identity.Name
 		return me, true, nil
 	}
 	return reply, false, s.newDevice(c)
 }
 
-func usesReset(line client.PendingLine) bool {
-	_, ok := line.Command.(chat.UseReset)
+// canRepeat says whether the secrets of a login fit the first contact that a device has left without an answer.
+func (c Login) canRepeat(d *profile.Device, pending []client.PendingLine) bool {
+	if c.Browser || c.Rescue {
+		return len(pending) == 1 && pending[0].Command == c.command(d)
+	}
+	return c.Reset == slices.ContainsFunc(pending, holds[chat.UseReset]) && !slices.ContainsFunc(pending, holds[chat.SignIn])
+}
+
+func holds[C chat.Command](line client.PendingLine) bool {
+	_, ok := line.Command.(C)
 	return ok
 }
 
@@ -147,6 +208,9 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 	d := s.Profile.Device
 	switch {
 	case err == nil:
+		if c.Browser || c.Rescue {
+			c.Name = reply.Result.Label
+		}
 		d.UID, d.Account, d.Cursor, d.Over = reply.Result.UID, render.NameIn(c.Name, &reply), reply.Result.Cursor, false
 		d.Epoch = reply.Pos.Epoch
 		s.served.Store(true)
@@ -156,10 +220,12 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 		s.Warn("the servers cannot be remembered", s.KeepServers(true, nil))
 		s.Warn("this machine cannot remember the login, "+s.Complete("parley login "+c.Name)+" repeats it", s.Profile.Save())
 		return false, nil
+	case errors.As(err, &unknown) && unknown.Code == "E_NO_SESSION" && d.Known(): // a command before it has found the device closed
+		return true, s.ForgetEnded()
 	case errors.As(err, &unknown), !errors.As(err, &p), d == nil:
 		return false, err
 	case p.Code == "E_NO_SESSION":
-		return true, s.Forget() // the device was closed: another one may log in
+		return true, s.ForgetEnded() // the device was closed: another one may log in
 	case d.Known():
 		return p.Code == "E_RETRY", keepUnless(p.Code == "E_RETRY", err)
 	case p.Code == "":
@@ -200,10 +266,16 @@ func (s *Session) ForgetClosed() {
 	s.Warn("this device is logged out, but its files stay", s.Forget())
 }
 
-// DeleteAccount ends the account, and may erase it. gone: there was none any more.
-func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string) (reply replica.Reply, gone bool, err error) {
+// DeleteAccount ends the account, and may erase it. A browser can stand in for the password. gone: there was none any more.
+func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string, browser bool) (reply replica.Reply, gone bool, err error) {
+	request := client.Request{Command: chat.DeleteAccount{Erase: erase}, Password: password}
+	if browser {
+		if request.Way, err = chat.ByFreshProof, s.Prove(ctx, "", Proof{Browser: true}); err != nil {
+			return reply, false, err
+		}
+	}
 	for range 3 {
-		reply, err = s.Decide(ctx, chat.DeleteAccount{Erase: erase}, problem.Details{Name: s.Profile.Device.Account}, password)
+		reply, err = s.Await(ctx, request, problem.Details{Name: s.Profile.Device.Account}, nil)
 		var p *problem.Error
 		switch {
 		case err == nil:

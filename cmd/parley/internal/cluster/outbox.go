@@ -42,6 +42,8 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 		_, err := s.entered(Login{Signup: true, Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("signed up", 0), render.SignupDone)
 		return err
+	case chat.SignIn:
+		return s.ShowSettled(client.PendingLine{Command: chat.Login{Name: reply.Result.Label}}, reply, nil)
 	case chat.Login:
 		_, err := s.entered(Login{Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("logged in", reply.Result.Queued), render.LoginDone)

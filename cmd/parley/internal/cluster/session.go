@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -221,7 +222,7 @@ func (s *Session) Decide(ctx context.Context, cmd chat.Command, d problem.Detail
 // Await is Decide for any request, such as a retry or a command with a key.
 func (s *Session) Await(ctx context.Context, r client.Request, d problem.Details, passwords []string) (replica.Reply, error) {
 	done := make(chan client.Outcome, 1)
-	r.Timeout = s.Timeout
+	r.Timeout = cmp.Or(r.Timeout, s.Timeout)
 	r.Done = func(o client.Outcome) { done <- o }
 	if len(passwords) > 0 {
 		r.Password = passwords[0]

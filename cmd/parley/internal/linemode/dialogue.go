@@ -35,6 +35,8 @@ type Dialogue struct {
 
 	entering cluster.Login // what is being typed at the door
 	open     *bool         // whether the cluster goes without passwords; nil: not known yet
+	browser  bool          // known with open: an empty password turns to a browser
+	wanted   *codeWanted   // atCode
 	secretAt mode          // which password is asked for, if it has them
 	old, new string        // \passwd
 	draft    string        // what is to be sent, while something is asked about it
@@ -75,6 +77,7 @@ const (
 	atDoor     mode = iota // the first prompt
 	atPassword             // a password for what was asked at the door
 	atRepeat               // a new one, again
+	atCode                 // a one-time code for it
 	atWork                 // logged in: commands
 	atTo                   // \send: recipient
 	atText                 // \send: message
@@ -104,8 +107,8 @@ type (
 	resumed struct{ name string }
 	// policyIs answers askPolicy.
 	policyIs struct {
-		open bool
-		err  error
+		open, browser bool
+		err           error
 	}
 	// enterDone answers enter, leftDone logout, deleteDone remove, workDone the rest.
 	enterDone struct {
@@ -233,6 +236,8 @@ func (d *Dialogue) prompt() (text string, secret bool) {
 		return askDoor, false
 	case atPassword, atRepeat, atSecret:
 		return askSecret, true
+	case atCode:
+		return render.AskCode, false
 	case atPresent:
 		return "Present password: ", true
 	case atNew:
@@ -298,6 +303,8 @@ func (d *Dialogue) take(in input) []Action {
 		return d.policyIs(in)
 	case enterDone:
 		return d.entered(in)
+	case codeWanted:
+		return d.askCode(in)
 	case leftDone:
 		if in.err != nil {
 			d.mode = atWork
@@ -343,17 +350,21 @@ func (d *Dialogue) take(in input) []Action {
 
 // door goes back to the first prompt.
 func (d *Dialogue) door() {
-	*d = Dialogue{verbs: d.verbs, open: d.open, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
+	*d = Dialogue{verbs: d.verbs, open: d.open, browser: d.browser, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
 }
 
 func (d *Dialogue) over(in feedOver) []Action {
-	unsaid := d.unsaid(d.draftTo, d.draft)
+	unsaid, was := d.unsaid(d.draftTo, d.draft), d.me
 	d.door()
 	again := ""
 	if in.name != "" {
 		again = "; 2|" + safe.Text(in.name) + "! takes it back"
 	}
-	return append(unsaid, note{safe.Text(in.why) + again})
+	unsaid = append(unsaid, note{safe.Text(in.why) + again})
+	if in.name == "" && strings.HasPrefix(in.why, "logged out by ") {
+		return append(unsaid, d.hint("2|%s logs in again", safe.Text(was))...)
+	}
+	return unsaid
 }
 
 // failure says what went wrong: in the words given, or in those of the problem.
@@ -375,7 +386,7 @@ func (d *Dialogue) Invalid(line, hint string) []Action {
 // or a logout is under way, it quits.
 func (d *Dialogue) interrupt() []Action {
 	switch d.mode {
-	case atDoor, atPassword, atRepeat, busy:
+	case atDoor, atPassword, atRepeat, atCode, busy:
 		return []Action{quit{exit.Interrupted}}
 	case atPaste:
 		return d.keepPaste()
@@ -396,6 +407,8 @@ func (d *Dialogue) typed(line string) []Action {
 		return d.atDoor(line)
 	case atPassword, atRepeat:
 		return d.atPassword(line)
+	case atCode:
+		return d.atCode(line)
 	case atTo:
 		d.mode, d.draftTo = atText, d.whole(strings.TrimSpace(line))
 	case atText:

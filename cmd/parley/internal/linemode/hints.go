@@ -77,7 +77,7 @@ func (d *Dialogue) lost(line string) []Action {
 	switch {
 	case format.ValidName(line):
 		how = fmt.Sprintf("1|%s signs up, 2|%s logs in", line, line)
-	case strings.Contains(line, "/reset#"):
+	case strings.Contains(line, "/reset#"), strings.Contains(line, "/rescue#"):
 		return append(refused, d.shellHint("that is a reset link. In a shell: parley reset")...)
 	case secretLink.MatchString(line):
 		return append(refused, d.shellHint("that is an invite. In a shell: parley join")...)

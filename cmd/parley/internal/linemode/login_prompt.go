@@ -39,13 +39,13 @@ func (d *Dialogue) atDoor(line string) []Action {
 }
 
 // secretLink matches an invite or a reset link.
-var secretLink = regexp.MustCompile(`parley://|/(join|reset)(\?\S*)?#`)
+var secretLink = regexp.MustCompile(`parley://|/(join|reset|rescue)(\?\S*)?#`)
 
 // private reports whether a line may hold a secret, and so stays out of the history. At the first prompt that is any line but
 // 1|NAME and 2|NAME, because a link that mail has wrapped can come in pieces.
 func (d *Dialogue) private(line string) bool {
 	what, _, _ := strings.Cut(strings.TrimSpace(line), "|")
-	return secretLink.MatchString(line) || d.mode == atDoor && what != "1" && what != "2"
+	return secretLink.MatchString(line) || d.mode == atCode || d.mode == atDoor && what != "1" && what != "2"
 }
 
 // propose offers a name for the account of somebody who has given a display name. It may be empty.
@@ -62,7 +62,7 @@ func (d *Dialogue) withPassword(m mode) []Action {
 	if d.open == nil {
 		return d.work(askPolicy{})
 	}
-	return d.policyIs(policyIs{open: *d.open})
+	return d.policyIs(policyIs{open: *d.open, browser: d.browser})
 }
 
 // policyIs goes on with what needed to know about passwords.
@@ -73,11 +73,14 @@ func (d *Dialogue) policyIs(in policyIs) []Action {
 		}
 		return d.failure(in.err, "")
 	}
-	d.open = &in.open
+	d.open, d.browser = &in.open, in.browser
 	switch {
 	case !in.open && d.secretAt == atPassword && d.entering.Signup:
 		d.mode = atPassword
 		return d.hint("choose a password for %s, eight characters or more are better; you type it twice, unseen", d.entering.Name)
+	case in.browser && d.secretAt != atPresent:
+		d.mode = d.secretAt
+		return []Action{note{cluster.BrowserOffer}}
 	case !in.open:
 		d.mode = d.secretAt
 		return nil
@@ -106,7 +109,7 @@ func (d *Dialogue) atPassword(line string) []Action {
 		return nil
 	}
 	c := d.entering
-	c.Password = line
+	c.Password, c.Browser = line, d.browser && line == "" && !c.Signup
 	d.entering.Password = ""
 	return d.work(enter{c})
 }

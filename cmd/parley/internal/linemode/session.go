@@ -9,6 +9,7 @@ import (
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/realnet/client"
@@ -30,6 +31,7 @@ func (m *shell) takeUp() error {
 
 // takeUpSends shows what an earlier life sent and has no answer to; it is sent again by itself.
 func (m *shell) takeUpSends() {
+	m.TellUnsent()
 	for _, line := range m.Link.Pending() {
 		c, ok := line.Command.(chat.Send)
 		switch {
@@ -42,11 +44,27 @@ func (m *shell) takeUpSends() {
 	}
 }
 
+// keepIfEnded keeps a message that a person has typed after the session's end. The outbox drops it, because it was refused.
+func (m *shell) keepIfEnded(d *profile.Device, l pendingSend, o client.Outcome) {
+	if none, ok := errors.AsType[*client.NotAppliedError](o.Err); ok && none.Code == "E_NO_SESSION" && m.hasPerson() {
+		m.Warn("the message is not kept", m.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, o.DSeq, l.command())))
+	}
+}
+
+// hasPerson says that somebody types the lines, with or without the line editor.
+func (m *shell) hasPerson() bool { return m.StdinIsTerminal() && !m.Settings.JSON }
+
 // enterAs signs up or logs in, and then listens.
 func (m *shell) enterAs(c cluster.Login) {
 	m.news = nil
+	waiting, done := m.untilCtrlC(c.Browser)
 	go func() {
-		_, err := m.Session.LogIn(m.ctx, c)
+		_, err := m.Session.LogIn(waiting, c)
+		done()
+		if q := m.NextQuestion(m.ctx, c, err); q != nil && m.hasPerson() {
+			m.tasks.post(func() { m.step(codeWanted{c, q}) })
+			return
+		}
 		m.tasks.post(func() {
 			name := c.Name
 			if err == nil {
@@ -54,6 +72,7 @@ func (m *shell) enterAs(c cluster.Login) {
 			}
 			m.step(enterDone{name, err})
 			if err == nil {
+				m.showRecovery(c)
 				m.learnNames()
 				m.Link.Resume()
 				m.takeUpSends()

@@ -61,7 +61,7 @@ type shell struct {
 
 	keysAtOutage []byte // what the profile had stored when the last server was lost; nil while one serves
 
-	cancelTransfer context.CancelFunc // nil unless an upload or a download runs
+	cancelTransfer context.CancelFunc // nil unless an upload or a download runs, or a browser is to approve
 	progress       string             // how far it is
 }
 
@@ -299,16 +299,18 @@ func (m *shell) act(a Action) error {
 	case askPolicy:
 		m.later(func(ctx context.Context) input {
 			policy, err := m.Policy(ctx)
-			return policyIs{policy.OpenAuth, err}
+			return policyIs{policy.OpenAuth, cluster.OffersBrowser(policy) && m.hasPerson(), err}
 		})
 	case enter:
 		m.enterAs(a.contact)
 	case logout:
 		m.leaving(func(ctx context.Context) input { return leftDone{m.Logout(ctx)} })
 	case remove:
-		erase, uid := m.dialogue.erases, m.Profile.Device.UID
-		m.leaving(func(ctx context.Context) input {
-			_, gone, err := m.DeleteAccount(ctx, erase, a.password)
+		erase, uid, browser := m.dialogue.erases, m.Profile.Device.UID, m.dialogue.browser && a.password == ""
+		waiting, done := m.untilCtrlC(browser)
+		m.leaving(func(context.Context) input {
+			defer done()
+			_, gone, err := m.DeleteAccount(waiting, erase, a.password, browser)
 			if erase && err == nil {
 				m.tasks.post(func() { m.DropAccount(uid, m.reader.Inbox) })
 			}
@@ -407,8 +409,12 @@ func (m *shell) used() {
 // post sends a message. Its answer comes whenever it comes.
 func (m *shell) post(l pendingSend, r client.Request) {
 	r.Timeout = m.Timeout
+	device := m.Profile.Device // the answer may come after its end
 	r.Done = func(o client.Outcome) {
-		m.tasks.post(func() { m.answered(l, o) })
+		m.tasks.post(func() {
+			m.keepIfEnded(device, l, o)
+			m.answered(l, o)
+		})
 	}
 	m.Link.Start(r)
 	after := slowAfter
@@ -590,7 +596,11 @@ func (m *shell) sessionOver(ended *client.FeedEndedError) error {
 			return err
 		}
 	default:
-		if err := m.Session.Forget(); err != nil {
+		forget := m.ForgetEnded
+		if ended.Why == replica.AccountDeleted {
+			forget = m.Session.Forget
+		}
+		if err := forget(); err != nil {
 			return fmt.Errorf("leave: %w", err)
 		}
 	}

@@ -61,6 +61,9 @@ func From(err error) *Error {
 		return Refusal(session.Unknown, string(session.SeqReused), Details{})
 	case errors.As(err, &unknown) && unknown.Code == string(session.Outdated): // nor this one
 		return Refusal(session.Unknown, unknown.Code, Details{})
+	case errors.As(err, &unknown) && unknown.Code == string(session.NoSession):
+		return &Error{Exit: exit.Unknown, Class: "unknown", Text: "this device is not logged in any more, and " + unknown.Error(),
+			Hint: "parley login NAME; messages without an answer are kept, and shown then"}
 	case errors.As(err, &unknown):
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(),
 			Hint: "parley outbox retry settles it; running the command again would do it twice"}

@@ -109,6 +109,29 @@ var sentences = map[string]sentence{
 	"E_BAD_RESET":     {exit.Data, "such a reset link cannot be made", "a reset link lasts 7 days at most, and 30 for an imported account that is unclaimed"},
 	"E_NO_PASSWORDS":  {exit.Refused, "this cluster has no passwords", "anybody can log in to any account: parley login {bare}"},
 
+	"E_CODE_NEEDED": {exit.Refused, "the password is not enough: this account has a second factor",
+		"add --code CODE, from your authenticator app or a recovery code. With a passkey: parley login --browser"},
+	"E_FACTOR_NEEDED": {exit.Refused, "the password is not enough: this team requires a second factor, and the account has none",
+		"do this once at a terminal or in the page, which help you to add one. A script needs a bot"},
+	"E_BAD_CODE":          {exit.Refused, "wrong code", "give the six digits that the app shows now, or an unused recovery code. If that fails too, check the phone's clock"},
+	"E_CODE_USED":         {exit.Refused, "that code was used already", "wait until the app shows the next one"},
+	"E_CODES_LOCKED":      {exit.Refused, "too many wrong codes", "try again in {after}, or give a recovery code. If they were not yours, change your password"},
+	"E_NO_SUCH_FACTOR":    {exit.NoSuch, "you have no such authenticator app or passkey", "parley factor list shows the ids"},
+	"E_TOO_MANY_PASSKEYS": {exit.Refused, "the account has too many passkeys", "parley factor list shows them, and parley factor remove ID removes one"},
+
+	"E_COMPANY_SIGN_IN": {exit.Refused, "this account signs in through the company, and can have no password or second factor here",
+		"sign in to the page with your company's account; for a terminal, then run parley login --browser"},
+	"E_LINK_NEEDED": {exit.Refused, "the password is not enough: this team requires its company sign-in, and the account is not linked to it",
+		"link it in a page that is still signed in, or open a reset link from an administrator in a browser. Then run parley login --browser"},
+	"E_NOT_APPROVED":   {exit.NotApplied, "no browser has approved this terminal in time", "run the command again, and type its code in the page"},
+	"E_PROOF_NEEDED":   {exit.Refused, "this needs a fresh sign-in of the kind that the team requires", "parley whoami says if the account lacks something"},
+	"E_BAD_PROOF":      {exit.Refused, "the cluster does not accept that sign-in", "run the command again; a browser must approve it for the same account"},
+	"E_PROOF_SPENT":    {exit.Refused, "that sign-in has expired, or was used already", "run the command again"},
+	"E_PROVIDER_AWAY":  {exit.NotApplied, "your company's sign-in does not answer", "try again later, or tell whoever runs the servers"},
+	"E_NO_PROVIDER":    {exit.Refused, "this cluster has no company sign-in", "whoever runs the servers can set one up"},
+	"E_NOT_ADMITTED":   {exit.Refused, "that company account is not admitted here", "ask an administrator for an invite"},
+	"E_OTHER_IDENTITY": {exit.Refused, "that sign-in belongs to another account", "sign in to the page as {bare} first"},
+
 	"E_TOO_MANY_OWN_INVITES": {exit.Refused, "you have as many open invites as one account may (max-invites)",
 		"parley invite list shows them, and parley invite revoke ID ends one"},
 
@@ -312,6 +335,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s.text = "only whoever runs the servers may change " + d.Setting
 		s.hint = "on a server: parleyd set " + d.Setting + " VALUE --data DIR"
 	}
+	if code == "E_LINK_NEEDED" && d.Setting != "" {
+		s.text, s.hint = "no administrator uses the company's sign-in yet, so all could be locked out", "link your own account in the page first"
+	}
 	if code == "E_NO_SUCH_MESSAGE" && d.Notify {
 		s.text, s.hint = "there is no conversation with {name} yet: it can be muted or given a level after its first message", ""
 	}
@@ -370,7 +396,9 @@ func OfOutcome(o client.Outcome, d Details) error {
 			d.Why = &client.FeedEndedError{Why: replica.NoSession, By: o.Reply.Why}
 		}
 		d.Label, d.Since, d.date = o.Reply.Result.Label, o.Reply.Result.Since, o.Reply.Result.Recreated
-		d.root = o.Reply.Result.Seq
+		if d.root = o.Reply.Result.Seq; o.Reply.Code == string(chat.CodesLocked) {
+			d.afterMs = int64(o.Reply.Result.Seq) * 1000
+		}
 		return Refusal(o.Reply.Class, o.Reply.Code, d)
 	}
 	return nil

@@ -112,7 +112,7 @@ func (p *Profile) locked(what string, do func() error) error {
 // DropKeys removes what is kept for the next device of an account, which will have none. A damaged outbox stays: it may have texts
 // that were never sent.
 func (p *Profile) DropKeys(uid chat.UID) error {
-	return errors.Join(removeFiles(p.Path("uploads"), fmt.Sprintf("%d-*", uid)), removeFiles(p.Path(""), fmt.Sprintf("outbox.of-%d", uid)))
+	return errors.Join(removeFiles(p.Path("uploads"), fmt.Sprintf("%d-*", uid)), removeFiles(p.Path(""), fmt.Sprintf("*.of-%d", uid)))
 }
 
 // removeFiles removes the files of a directory whose names match a pattern.

@@ -25,6 +25,7 @@ import (
 //
 //	device    who it is, and its secret
 //	outbox    commands whose outcome is not known (client.OutboxFile)
+//	unsent.*  messages that had no answer when a session ended
 //	inbox     the cursor, and what was received and not yet shown
 //	receipts  where every acknowledged message stands, and its text
 //	uploads   the files of messages that have a key

@@ -31,6 +31,18 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "signup " + c.Name, problem.Details{Name: c.Name}
 	case chat.Login:
 		return "login " + c.Name, problem.Details{Name: c.Name}
+	case chat.SignIn:
+		return strings.TrimSpace("login " + c.Name), problem.Details{Name: c.Name}
+	case chat.Prove:
+		return "confirm who you are", problem.Details{}
+	case chat.AddFactor:
+		return "factor add", problem.Details{}
+	case chat.RemoveFactor:
+		return fmt.Sprint("factor remove ", c.ID), problem.Details{}
+	case chat.ResetFactors:
+		return "user reset-factors " + c.Name, problem.Details{Name: c.Name}
+	case chat.Unlink:
+		return "user unlink " + c.Name, problem.Details{Name: c.Name}
 	case chat.DeleteAccount:
 		return "delete-account" + word(c.Erase, " --erase", ""), problem.Details{}
 	case chat.Send:

@@ -12,13 +12,13 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	hub "parley/core/feed"
+	"parley/core/replica"
 	"parley/realnet/client"
 )
 
@@ -44,14 +44,24 @@ func loginCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	var c cluster.Login
 	cmd := &cobra.Command{
-		Args:    args(cobra.ExactArgs(1)),
-		Long:    "Log in. A bot gives its token in the place of a password.",
-		Example: "  parley login ada\n  parley login deploy --profile deploy --password-file token.txt",
+		Long: `Log in. A bot gives its token in the place of a password. If the account has a second factor, login asks for a code.
+
+With --browser, login prints an address and a code. Sign in there, type the code, and this terminal is logged in.
+That needs no NAME. Where people sign in with their company's account or a passkey, parley login alone does the same.`,
+		Example: "  parley login ada\n  parley login --browser\n  parley login deploy --profile deploy --password-file token.txt",
 		RunE: func(cmd *cobra.Command, list []string) error {
-			c.Name = list[0]
+			if len(list) == 0 && !c.Browser && pw.flag()+c.Code == "" {
+				server, _ := a.AnyServer(cmd.Context()) // without one, the name is missing as ever
+				c.Browser = cluster.OffersBrowser(server.Policy)
+			}
+			if err := args(cobra.ExactArgs(1))(cmd, list); err != nil && (len(list) > 0 || !c.Browser) {
+				return err
+			}
+			c.Name = strings.Join(list, "")
 			return logIn(cmd.Context(), a, c, pw)
 		},
 	}
+	proofFlags(cmd, &c.Proof)
 	pw.flags(cmd.Flags())
 	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
 	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "if another device is using the account, end its login; if the account has too many devices, end the one that was idle longest")
@@ -69,7 +79,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 		return err
 	}
 	defer s.Close()
-	if d := s.Profile.Device; d.Known() && !d.Over && (c.Signup || c.Reset || !format.SameName(d.Account, c.Name)) {
+	if d := s.Profile.Device; d.Known() && !d.Over && !c.IsFor(d.Account) {
 		_, _, err := s.PrepareLogin(ctx, c)
 		return err
 	}
@@ -81,16 +91,14 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 			return err
 		}
 	}
-	prompt := "Password: "
-	if c.Claims {
-		prompt = "Choose a password for " + c.Name + ": "
-	} else if c.Reset {
-		prompt = "New password for " + c.Name + ": "
-	}
-	if c.Password, err = pw.ifNeeded(ctx, s, prompt, c.Signup || c.Reset); err != nil {
+	if c.Password, err = loginPassword(ctx, s, &c, pw); err != nil {
 		return err
 	}
-	reply, err := logInOrRename(ctx, s, c)
+	var reply replica.Reply
+	err = withCodes(ctx, s, &c, func() (err error) {
+		reply, err = logInOrRename(ctx, s, &c)
+		return err
+	})
 	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == "E_LOGGED_IN_ELSEWHERE" {
 		p.Hint = strings.Replace(p.Hint, " --takeover", " --takeover"+pw.flag(), 1) + ". " + linemode.OneDevice
 	} else if p != nil && p.Code == "E_TOO_MANY_DEVICES" && !c.Takeover {
@@ -115,12 +123,33 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 		}
 	}
 	a.ShowDone(s.AccountObject(state, queued), text)
+	if c.Enrolment != nil {
+		fmt.Fprintf(a.Stderr, "%s\n%s\n", render.RecoveryNote, strings.Join(c.Enrolment.Recovery, "\n"))
+	}
+	if c.Name == "" {
+		a.Note("logged in as %s", safe.Text(s.Profile.Device.Account))
+	}
+	s.TellUnsent()
 	if c.Signup && c.Invite != nil && !a.Settings.JSON { // only an invite makes a new account a guest
 		for _, note := range guestNotes(ctx, s) {
 			a.Note("%s", note)
 		}
 	}
 	return nil
+}
+
+func loginPassword(ctx context.Context, s *cluster.Session, c *cluster.Login, pw *passwords) (string, error) {
+	switch {
+	case c.Rescue:
+		return "", nil
+	case c.Claims:
+		return pw.ifNeeded(ctx, s, "Choose a password for "+c.Name+": ", true)
+	case c.Reset:
+		return pw.ifNeeded(ctx, s, "New password for "+c.Name+": ", true)
+	case c.Signup:
+		return pw.ifNeeded(ctx, s, "Password: ", true)
+	}
+	return pw.orBrowser(ctx, s, &c.Proof)
 }
 
 func logoutCommand(a *app.App) *cobra.Command {
@@ -170,6 +199,7 @@ func whoamiCommand(a *app.App) *cobra.Command {
 			if me.Bot {
 				out.Bot, text = true, text+", bot"
 			}
+			remind(s, me)
 			return a.Show(out, text)
 		},
 	}
@@ -235,6 +265,9 @@ func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, clos
 	if policy.OpenAuth {
 		return &problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}
 	}
+	if isLinked(ctx, s, policy) {
+		return &problem.Error{Exit: exit.Refused, Code: string(chat.CompanySignIn), Text: "this account uses your company's sign-in, and has no password here"}
+	}
 	present, err := pw.next(ctx, "Present password: ", false)
 	if err != nil {
 		return err
@@ -254,14 +287,25 @@ func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, clos
 	return nil
 }
 
+// isLinked says that the account is known to use the company's sign-in.
+func isLinked(ctx context.Context, s *cluster.Session, policy client.ServerPolicy) bool {
+	if policy.SignInPage == "" {
+		return false
+	}
+	me, _ := s.Identity(ctx) // what follows meets the same error
+	return me.Linked
+}
+
 func deleteCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	var yes, erase bool
+	var proof cluster.Proof
 	var name string
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Delete the account, for good. What you wrote stays, unless you give --erase: then your profile, messages,
-reactions and files are erased for everybody. That asks for your name; a script gives it with --confirm.`,
+reactions and files are erased for everybody. That asks for your name; a script gives it with --confirm.
+An account with company sign-in has no password, so you confirm in a browser.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if name != "" && !erase {
 				return problem.Usage("--confirm goes with --erase")
@@ -279,9 +323,10 @@ reactions and files are erased for everybody. That asks for your name; a script 
 			if err != nil {
 				return err
 			}
-			return deleteOwnAccount(cmd.Context(), s, pw, erase)
+			return deleteOwnAccount(cmd.Context(), s, pw, erase, proof)
 		},
 	}
+	browserFlag(cmd, &proof)
 	pw.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask; --erase needs --confirm instead")
 	cmd.Flags().BoolVar(&erase, "erase", false, "also erase your profile, messages, reactions and files")
@@ -289,13 +334,13 @@ reactions and files are erased for everybody. That asks for your name; a script 
 	return cmd
 }
 
-func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, erase bool) error {
-	password, err := pw.ifNeeded(ctx, s, "Password: ", false)
+func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, erase bool, proof cluster.Proof) error {
+	password, err := pw.orBrowser(ctx, s, &proof)
 	if err != nil {
 		return err
 	}
 	was := s.AccountObject("deleted", 0)
-	_, gone, err := s.DeleteAccount(ctx, erase, password)
+	_, gone, err := s.DeleteAccount(ctx, erase, password, proof.Browser)
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,11 @@ type userJSON struct {
 	TokenHolder string `json:"token_holder,omitempty"`
 
 	FileBytes int64 `json:"file_bytes,omitempty"`
+
+	Linked   bool `json:"linked,omitempty"`
+	Removed  bool `json:"removed,omitempty"`
+	App      bool `json:"app,omitempty"`
+	Passkeys int  `json:"passkeys,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -75,7 +80,8 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 		}
 		for _, a := range page.Accounts {
 			if wanted(a) {
-				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes}
+				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
+					a.Linked, a.Removed, a.App, a.Passkeys}
 				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(overview.RemarkWithFiles(a, format.Size(a.FileBytes))))))
 			}
 		}

@@ -195,20 +195,23 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 				return err
 			}
 			if strings.Contains(text, "/reset#") { // a personal invite is one
-				c.Claims = true
+				if c.Claims = true; c.Browser {
+					return problem.Usage("--browser does not go with a personal invite: open that in the browser")
+				}
 				return useResetLink(cmd.Context(), a, text, c, pw)
 			}
 			in, err := readInvitation(cmd.Context(), text)
 			if err != nil {
 				return err
 			}
-			if c.Signup = !login; c.Signup {
+			if c.Signup = !login && !c.Browser; c.Signup {
 				c.Invite = in.Code
 			}
 			return joinCluster(cmd.Context(), a, in, c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
+	proofFlags(cmd, &c.Proof)
 	cmd.Flags().StringVar(&c.Name, "name", "", "the account's `NAME`, or at a terminal your own (default: ask)")
 	cmd.Flags().BoolVar(&login, "login", false, "log in to an account that exists")
 	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
@@ -251,7 +254,7 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 		if err := a.Confirm(ctx, "Has your cluster moved there?"); err != nil {
 			return err
 		}
-	case !loggedIn && c.Name == "" && !a.StdinIsTerminal():
+	case !loggedIn && c.Name == "" && !c.Browser && !a.StdinIsTerminal():
 		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it", Hint: "add --name NAME"}
 	}
 	if given := a.Settings.ServersFrom; given != "" && given != app.FromLastLogin && given != "--server" {
@@ -274,7 +277,7 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 	if loggedIn {
 		return a.Show(s.AccountObject("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.", safe.Text(d.Account), safe.Text(server.Cluster), safe.Text(strings.Join(in.Servers, ", "))))
 	}
-	for c.Name == "" {
+	for c.Name == "" && !c.Browser {
 		if c.Name, err = a.Prompt(ctx, "Name: "); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
@@ -28,9 +29,30 @@ func outboxCommand(a *app.App) *cobra.Command {
 						return err
 					}
 				}
-				return nil
+				return eachUnsent(s, "unsent", func(chat.UID, profile.Unsent) error { return nil })
 			})
 		},
+	}
+}
+
+// eachUnsent shows the messages of earlier sessions, each after do has had it.
+func eachUnsent(s *cluster.Session, state string, do func(chat.UID, profile.Unsent) error) error {
+	list, err := s.Profile.Unsent(s.Profile.Device.UID)
+	for i := 0; i < len(list) && err == nil; i++ {
+		if err = do(s.Profile.Device.UID, list[i]); err == nil {
+			line := cluster.UnsentLine(list[i], state)
+			err = s.Show(line.Object, line.Text)
+		}
+	}
+	return err
+}
+
+func resendCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: `Send the messages that had no answer when your last session ended. parley outbox lists them as unsent.
+One may have arrived just before the end: parley history CONV shows that.`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, cluster.ResendUnsent) },
 	}
 }
 
@@ -74,7 +96,7 @@ func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	var failed error
 	for line := range s.EachPending {
 		var passwords []string
-		if line.Secret {
+		if info := chat.InfoOf(line.Command); line.Secret && (info.ChecksPassword || info.SetsPassword) {
 			list, err := secretsFor(ctx, s, line, pw)
 			if err != nil {
 				return err
@@ -106,6 +128,9 @@ func secretsFor(ctx context.Context, s *cluster.Session, line client.PendingLine
 // voidAll settles each number without repeating its command. What a closed device left can never
 // apply, so the device may be forgotten with it.
 func voidAll(ctx context.Context, s *cluster.Session) error {
+	if err := eachUnsent(s, "dropped", s.Profile.DropUnsent); err != nil {
+		return err
+	}
 	for line := range s.EachPending {
 		inTime, cancel := context.WithCancel(ctx)
 		timer := time.AfterFunc(s.Timeout, cancel)

@@ -78,6 +78,9 @@ func explainResetRefusal(err error, name string) error {
 	case chat.Yourself:
 		p.Hint = "another administrator can make you one; parley passwd changes a password that you know"
 		return p
+	case chat.CompanySignIn:
+		p.Text, p.Hint = name+" uses the company's sign-in, and has no password here", "parley user unlink "+name+" comes first"
+		return p
 	case chat.Suspended:
 		p.Text, p.Hint = name+" is suspended", "parley user resume "+name+" comes first"
 		return p
@@ -92,7 +95,9 @@ func useResetCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Choose a new password with a reset link from an administrator, and log in. The account's other devices are logged out.
 Without an argument, reset asks for the link or reads it from standard input. That is safer: others on this machine can
-see a command line.`,
+see a command line.
+
+An account with a second factor also needs a code. An operator's rescue link logs in without password or code.`,
 		Example: "  parley reset\n  parley reset --password-file FILE < link.txt",
 
 		Annotations: map[string]string{ownServers: "the link names them"},
@@ -101,6 +106,7 @@ see a command line.`,
 		},
 	}
 	pw.flags(cmd.Flags())
+	codeFlag(cmd, &c.Proof)
 	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
 	return cmd
 }
@@ -111,7 +117,8 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 	if err != nil {
 		return err
 	}
-	link, err := readResetLink(ctx, text)
+	c.Rescue = strings.Contains(text, "/rescue#")
+	link, err := readResetLink(ctx, strings.Replace(text, "/rescue#", "/reset#", 1))
 	if err != nil {
 		return err
 	}
@@ -122,7 +129,8 @@ func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login,
 		return err
 	}
 	c.Claims = c.Claims || strings.Contains(text, "/welcome")
-	c.Reset, c.Name, c.Invite = true, link.Name, link.Invitation.Code
+	c.Takeover = c.Rescue // the device in use may be the lost one
+	c.Reset, c.Name, c.Invite = !c.Rescue, link.Name, link.Invitation.Code
 	return joinCluster(ctx, a, link.Invitation, c, pw)
 }
 
@@ -141,7 +149,7 @@ func forgetIfClosed(ctx context.Context, a *app.App) error {
 	}
 	defer s.Close()
 	if _, err = s.Identity(ctx); problem.HasCode(err, "E_NO_SESSION") || problem.HasCode(err, "E_FENCED") {
-		return s.Forget()
+		return s.ForgetEnded()
 	}
 	return err
 }

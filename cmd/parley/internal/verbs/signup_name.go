@@ -20,7 +20,7 @@ import (
 
 // checkLoginName refuses a name that no account can have. For a person who signs up at a terminal, it becomes the display name.
 func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, error) {
-	if format.ValidName(c.Name) {
+	if format.ValidName(c.Name) || c.Browser && c.Name == "" {
 		return c, nil
 	}
 	p := problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.Name}).Local()
@@ -64,9 +64,9 @@ func chooseAccountName(ctx context.Context, a *app.App, c cluster.Login) (string
 }
 
 // logInOrRename is LogIn. Somebody who was asked for an account's name is asked again if that is taken.
-func logInOrRename(ctx context.Context, s *cluster.Session, c cluster.Login) (replica.Reply, error) {
+func logInOrRename(ctx context.Context, s *cluster.Session, c *cluster.Login) (replica.Reply, error) {
 	for {
-		reply, err := s.LogIn(ctx, c)
+		reply, err := s.LogIn(ctx, *c)
 		if c.DisplayName == "" || !problem.HasCode(err, string(chat.NameTaken), string(chat.BadName)) {
 			return reply, err
 		}

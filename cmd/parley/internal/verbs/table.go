@@ -129,6 +129,7 @@ var mainVerbs = []verb{
 	{use: "read [CONV]", short: "Print new messages", group: groupMessages, arguments: []argument{argConversation}, command: readCommand},
 	{use: "watch [CONV…]", short: "Print messages as they arrive", group: groupMessages, arguments: []argument{argConversations}, command: watchCommand},
 	{use: "outbox retry", short: "Send the waiting commands again, until their outcome is known", command: retryCommand},
+	{use: "outbox resend", short: "Send the messages that had no answer when your last session ended", command: resendCommand},
 	{use: "outbox void", short: "Cancel the waiting commands, or print the result of those that were already applied", command: voidCommand},
 	{use: "audit", short: "Check that the cluster has each message that it acknowledged", group: groupMessages, command: auditCommand},
 	{use: "block [NAME]", short: "Block messages from NAME; without NAME, list who is blocked", group: groupMessages, command: blockCommand},
@@ -146,9 +147,14 @@ var mainVerbs = []verb{
 
 	{use: "join [INVITE]", short: "Sign up with an invite", group: groupAccount, command: joinCommand},
 	{use: "signup NAME", short: "Make an account, and log in", group: groupAccount, command: signupCommand},
-	{use: "login NAME", short: "Log in", group: groupAccount, command: loginCommand},
+	{use: "login [NAME]", short: "Log in", group: groupAccount, command: loginCommand},
 	{use: "reset [LINK]", short: "Choose a new password with a reset link, and log in", group: groupAccount, command: useResetCommand},
 	{use: "device", short: "List your devices, and log them out", group: groupAccount, command: parentCommand},
+	{use: "factor", short: "Protect your account with one-time codes", group: groupAccount, command: parentCommand},
+	{use: "factor list", short: "Print your authenticator app and passkeys", command: listFactorsCommand},
+	{use: "factor add", short: "Add an authenticator app, or replace it", command: addFactorCommand},
+	{use: "factor remove ID", short: "Remove your authenticator app or a passkey", command: removeFactorCommand},
+	{use: "factor recovery-codes", short: "Replace your recovery codes", command: renewRecoveryCommand},
 	{use: "whoami", short: "Print which account this device is logged in to", group: groupAccount, command: whoamiCommand},
 
 	{use: "invite", short: "Print a string with which somebody can join", group: groupAdministration, command: inviteCommand},
@@ -160,6 +166,8 @@ var mainVerbs = []verb{
 	{use: "user offboard NAME", short: "Suspend somebody who leaves, and hand over or end what they have", arguments: []argument{argPerson}, command: offboardCommand},
 	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},
 	{use: "user passwd NAME", short: "Give NAME a new password, and log NAME out everywhere", command: resetPasswordCommand},
+	{use: "user reset-factors NAME", short: "Remove the second factors of NAME, who has lost them", arguments: []argument{argPerson}, command: resetFactorsCommand},
+	{use: "user unlink NAME", short: "Take NAME's account from its company account", arguments: []argument{argPerson}, command: unlinkCommand},
 	{use: "user role NAME admin|member|guest", short: "Make NAME an administrator, a member or a guest", command: roleCommand},
 
 	{use: "check FILE…", short: "Check that recorded histories are linearizable", group: groupServers, arguments: []argument{argHistories}, command: checkCommand},

@@ -86,6 +86,9 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an imported account that is unclaimed")
 	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
+	factors := add("reset-factors NAME", "Remove the second factors of somebody who has lost them, and log the account out everywhere", f.resetFactors)
+	factors.Long = overview.ResetFactorsHelp
+	factors.Flags().StringVar(&f.record, "record", "", recordUsage)
 	add("role NAME admin|member|guest", "Make an account an administrator, a member or a guest", f.role).Flags().StringVar(&f.record, "record", "", recordUsage)
 	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
 		return f.change(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0], "is suspended, and logged out everywhere")

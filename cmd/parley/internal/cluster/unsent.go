@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet/client"
+)
+
+// A session can end while messages wait in the outbox. The next device has other numbers, so the cluster could not tell a repeat from
+// a new message. They are kept, and sent again only when their author says so.
+
+// ForgetEnded is Forget for a device whose session was ended from elsewhere. Its messages without an answer are kept.
+func (s *Session) ForgetEnded() error {
+	if d := s.Profile.Device; d.Known() && s.Link != nil {
+		for _, line := range s.Unanswered() {
+			if send, ok := line.Command.(chat.Send); ok {
+				if err := s.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, line.DSeq, send)); err != nil {
+					return fmt.Errorf("keep the unsent messages: %w", err)
+				}
+			}
+		}
+	}
+	return s.Forget()
+}
+
+// UnsentLine shows a message of an earlier session.
+func UnsentLine(u profile.Unsent, state string) JobLine {
+	send := u.Send()
+	return JobLine{render.PendingObject(client.PendingLine{Command: send}, state), safe.Text(state + ": " + render.Describe(send) + "  " + send.Body)}
+}
+
+// TellUnsent reminds somebody who is logged in of such messages.
+func (s *Session) TellUnsent() {
+	list, err := s.Profile.Unsent(s.Profile.Device.UID)
+	s.Warn("messages of an earlier session cannot be shown", err)
+	for _, u := range list {
+		s.Note("%s", UnsentLine(u, "unsent").Text)
+	}
+	if len(list) > 0 {
+		s.Note("your last session ended before that was acknowledged. If the conversation lacks it, parley outbox resend sends it; parley outbox void drops it")
+	}
+}
+
+// ResendUnsent is the job that sends them. One that is refused stays.
+func ResendUnsent(ctx context.Context, s *Session) (r JobResult, _ error) {
+	uid := s.Profile.Device.UID
+	list, err := s.Profile.Unsent(uid)
+	if len(list) == 0 {
+		r.Notes = []string{"no message of an earlier session waits"}
+	}
+	for _, u := range list {
+		reply, err := s.Await(ctx, client.Request{Command: u.Send(), Key: u.Key, Patient: true}, render.DetailsOf(u.Send()), nil)
+		if err == nil {
+			s.ShowSent(u.Send(), reply)
+			err = s.Profile.DropUnsent(uid, u)
+		}
+		if err != nil {
+			if r.Failed = err; problem.From(err).Class != "rejected" {
+				break
+			}
+		}
+	}
+	return r, err
+}

@@ -1,0 +1,24 @@
+package render
+
+import "strings"
+
+// AskCode is the prompt for a one-time code or a recovery code.
+const AskCode = "Code: "
+
+// RecoveryNote stands above new recovery codes.
+const RecoveryNote = "Keep these recovery codes away from your phone. Each replaces the app's code once, and they are shown only now:"
+
+// QR draws two rows of a QR code in each line, for light text on a dark screen. Half of the quiet zone is left out, so that it fits
+// a small terminal.
+func QR(dark [][]bool) (lines []string) {
+	const crop = 2
+	blocks := map[[2]bool]string{{false, false}: "█", {false, true}: "▀", {true, false}: "▄", {true, true}: " "}
+	for y := crop; y < len(dark)-crop; y += 2 {
+		var line strings.Builder
+		for x := crop; x < len(dark)-crop; x++ {
+			line.WriteString(blocks[[2]bool{dark[y][x], dark[y+1][x]}])
+		}
+		lines = append(lines, line.String())
+	}
+	return lines
+}

@@ -1,0 +1,127 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+)
+
+// How single commands ask for more than a password. Line mode does the same in linemode/code_prompt.go.
+
+// codeFlag may take the code itself, because that works only once, and only with the password.
+func codeFlag(cmd *cobra.Command, p *cluster.Proof) {
+	cmd.Flags().StringVar(&p.Code, "code", "", "the `CODE` from your authenticator app, or a recovery code (default: ask, if the account needs one)")
+}
+
+func browserFlag(cmd *cobra.Command, p *cluster.Proof) {
+	cmd.Flags().BoolVar(&p.Browser, "browser", false, "in place of a password, approve this terminal in a browser: with your company's account, or a passkey")
+}
+
+func proofFlags(cmd *cobra.Command, p *cluster.Proof) {
+	codeFlag(cmd, p)
+	browserFlag(cmd, p)
+	cmd.MarkFlagsMutuallyExclusive("code", "browser")
+}
+
+// orBrowser asks for the account's present password, unless the person goes through a browser.
+func (p *passwords) orBrowser(ctx context.Context, s *cluster.Session, proof *cluster.Proof) (string, error) {
+	policy, err := s.Policy(ctx)
+	if err != nil || policy.OpenAuth || proof.Browser {
+		return "", err
+	}
+	if proof.Browser = s.Link != nil && isLinked(ctx, s, policy); proof.Browser {
+		return "", nil
+	}
+	offered := cluster.OffersBrowser(policy) && p.flag() == "" && s.StdinIsTerminal()
+	if offered {
+		s.Note(cluster.BrowserOffer)
+	}
+	password, err := p.next(ctx, "Password: ", false)
+	proof.Browser = offered && password == ""
+	return password, err
+}
+
+// withCodes repeats try with another c.Proof, while a code can help and a person is there to type it.
+func withCodes(ctx context.Context, s *cluster.Session, c *cluster.Login, try func() error) error {
+	for {
+		err := try()
+		if err == nil || !s.StdinIsTerminal() {
+			return err
+		}
+		q := s.NextQuestion(ctx, *c, err)
+		if q == nil {
+			return err
+		}
+		if c.Proof, err = askCode(ctx, s, q); err != nil {
+			return err
+		}
+	}
+}
+
+func askCode(ctx context.Context, s *cluster.Session, q *cluster.CodeQuestion) (cluster.Proof, error) {
+	for _, line := range slices.Concat(q.QR, q.Text) {
+		fmt.Fprintln(s.Stderr, line)
+	}
+	line, err := s.Prompt(ctx, render.AskCode)
+	proof, goOn := q.Answer(line)
+	if err == nil && !goOn {
+		err = &problem.Error{Exit: exit.Refused, Text: "no code was given: nothing was changed"}
+	}
+	return proof, err
+}
+
+// prover holds the flags of a command that needs a fresh proof.
+type prover struct {
+	passwords
+	proof cluster.Proof
+}
+
+// provingCommand makes such a command, with n arguments.
+func provingCommand(a *app.App, n int, long string, job func(context.Context, *cluster.Session, *prover, []string) (cluster.JobResult, error)) *cobra.Command {
+	p := &prover{passwords: passwords{app: a}}
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(n)),
+		Long: long + "\n\nIt asks for your password and code, unless this device has confirmed who you are within ten minutes.",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) { return job(ctx, s, p, list) })
+		},
+	}
+	p.flags(cmd.Flags())
+	proofFlags(cmd, &p.proof)
+	return cmd
+}
+
+// whenAsked calls do. If the cluster wants a fresh proof, it gives one and calls do again.
+func (p *prover) whenAsked(ctx context.Context, s *cluster.Session, do func() error) error {
+	if err := do(); !problem.HasCode(err, string(chat.ProofNeeded)) {
+		return err
+	}
+	c := cluster.Login{Proof: p.proof}
+	password, err := p.orBrowser(ctx, s, &c.Proof)
+	if err == nil {
+		err = withCodes(ctx, s, &c, func() error { return s.Prove(ctx, password, c.Proof) })
+	}
+	if err != nil {
+		return err
+	}
+	return do()
+}
+
+// remind says what the team demands of an account that was logged in before it did.
+func remind(s *cluster.Session, me chat.Identity) {
+	switch {
+	case me.MustLink:
+		s.Note("this team requires its company sign-in. Link your account in the page, or you cannot log in again")
+	case me.MustEnrol:
+		s.Note("this team requires a second factor, and you have none yet: parley factor add")
+	}
+}

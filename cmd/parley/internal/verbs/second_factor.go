@@ -1,0 +1,186 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/onetime"
+	"parley/realnet/client"
+)
+
+type factorJSON struct {
+	V     int      `json:"v"`
+	T     string   `json:"t"`
+	Kind  string   `json:"kind"` // app, passkey or recovery
+	ID    uint64   `json:"id,omitempty"`
+	Name  string   `json:"name,omitempty"`
+	Host  string   `json:"host,omitempty"`
+	Added string   `json:"added,omitempty"`
+	Used  string   `json:"used,omitempty"`
+	Left  *int     `json:"left,omitempty"`
+	Codes []string `json:"codes,omitempty"`
+}
+
+func listFactorsCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listFactors) },
+	}
+}
+
+func askFactors(ctx context.Context, s *cluster.Session) (*chat.FactorList, error) {
+	reply, err := s.Query(ctx, replica.ListFactors{}, problem.Details{})
+	return listOf(reply.Factors, err)
+}
+
+func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+	l, err := askFactors(ctx, s)
+	if err != nil || len(l.List) == 0 {
+		return cluster.JobResult{Notes: []string{s.Complete("this account has no second factor; parley factor add adds an authenticator app")}}, err
+	}
+	for _, f := range l.List {
+		j := factorJSON{V: 1, T: "factor", Kind: "app", ID: f.ID, Name: f.Name, Host: f.Host, Added: render.TimeJSON(f.Added)}
+		what, used := "authenticator app", "not used yet"
+		if f.Passkey {
+			j.Kind, what = "passkey", fmt.Sprintf("passkey %q for %s", f.Name, f.Host)
+		}
+		if f.Used != 0 {
+			j.Used, used = render.TimeJSON(f.Used), "last used "+format.Day(f.Used)
+		}
+		r.Add(j, safe.Text(fmt.Sprintf("%d  %s, added %s, %s", f.ID, what, format.Day(f.Added), used)))
+	}
+	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: &l.Recovery}, fmt.Sprintf("recovery codes left: %d", l.Recovery))
+	return r, nil
+}
+
+func addFactorCommand(a *app.App) *cobra.Command {
+	return provingCommand(a, 0, `Add an authenticator app, or replace the one that you have. add prints a key, asks for the app's first code, and
+prints ten new recovery codes. From then on a login needs a code. Passkeys are added in the page.`, addApp)
+}
+
+func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
+	// Without a factor the command meets every other refusal first. So nobody scans a key in vain.
+	if err := addFactor(ctx, s, p, cluster.Proof{}); !problem.HasCode(err, string(chat.BadProof)) {
+		return r, err
+	}
+	proof, err := askCode(ctx, s, s.NewApp(ctx, s.Profile.Device.Account))
+	if err != nil {
+		return r, err
+	}
+	c := cluster.Login{Proof: proof}
+	if err := withCodes(ctx, s, &c, func() error { return addFactor(ctx, s, p, c.Proof) }); err != nil {
+		return r, err
+	}
+	r = recoveryResult(s, proof.Enrolment.Recovery)
+	r.Notes = []string{s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out")}
+	return r, nil
+}
+
+func addFactor(ctx context.Context, s *cluster.Session, p *prover, proof cluster.Proof) error {
+	return p.whenAsked(ctx, s, func() error {
+		_, err := s.AwaitWith(ctx, client.Request{Command: chat.AddFactor{}}, problem.Details{}, "", proof)
+		return err
+	})
+}
+
+// recoveryResult has no Pos, so --quiet prints the codes too.
+func recoveryResult(s *cluster.Session, codes []string) (r cluster.JobResult) {
+	s.Note(render.RecoveryNote)
+	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: new(len(codes)), Codes: codes}, strings.Join(codes, "\n"))
+	return r
+}
+
+func renewRecoveryCommand(a *app.App) *cobra.Command {
+	return provingCommand(a, 0, "Print ten new recovery codes. The earlier ones stop working.", renewRecovery)
+}
+
+func renewRecovery(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
+	if l, err := askFactors(ctx, s); err != nil {
+		return r, err
+	} else if len(l.List) == 0 {
+		return r, &problem.Error{Exit: exit.Refused, Text: "this account has no second factor, and so no recovery codes", Hint: "parley factor add"}
+	}
+	e := &onetime.Enrolment{Recovery: onetime.NewRecovery()}
+	if err := addFactor(ctx, s, p, cluster.Proof{Enrolment: e}); err != nil {
+		return r, err
+	}
+	return recoveryResult(s, e.Recovery), nil
+}
+
+func removeFactorCommand(a *app.App) *cobra.Command {
+	return provingCommand(a, 1, `Remove your authenticator app or a passkey. ID is what parley factor list shows. With the last one the recovery
+codes go, and the password alone logs in again.`, removeFactor)
+}
+
+func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []string) (r cluster.JobResult, _ error) {
+	l, err := askFactors(ctx, s)
+	if err != nil {
+		return r, err
+	}
+	id, _ := strconv.ParseUint(list[0], 10, 64)
+	if !slices.ContainsFunc(l.List, func(f chat.Factor) bool { return f.ID == id }) { // before anybody spends a code
+		return r, problem.Refusal(0, string(chat.NoSuchFactor), problem.Details{}).Local()
+	}
+	err = p.whenAsked(ctx, s, func() error {
+		reply, err := s.Decide(ctx, chat.RemoveFactor{ID: id}, problem.Details{})
+		r = cluster.Decided(reply, s.AccountObject("factor removed", 0), "Removed.")
+		return err
+	})
+	if problem.HasCode(err, string(chat.FactorNeeded)) {
+		refusal := problem.From(err)
+		refusal.Text, refusal.Hint = "this team requires a second factor, and that is your last one", "parley factor add replaces an app"
+	}
+	return r, err
+}
+
+func resetFactorsCommand(a *app.App) *cobra.Command {
+	return provingCommand(a, 1, overview.ResetFactorsHelp, func(ctx context.Context, s *cluster.Session, p *prover, list []string) (cluster.JobResult, error) {
+		return aboutUser(list[0], func(name string) cluster.Job { return resetFactors(p, name) })(ctx, s)
+	})
+}
+
+func resetFactors(p *prover, name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		err := p.whenAsked(ctx, s, func() error {
+			reply, err := administer(ctx, s, chat.ResetFactors{Name: name}, problem.Details{Name: name})
+			r = cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "factors reset"},
+				name+" "+overview.FactorsReset+".")
+			return err
+		})
+		if problem.HasCode(err, string(chat.Yourself)) {
+			problem.From(err).Hint = "parley factor add replaces your own app, and takes a recovery code; or ask another administrator"
+		}
+		if err == nil {
+			_, err = s.Decide(ctx, chat.EndDevices{Name: name, All: true}, problem.Details{Name: name})
+		}
+		return r, err
+	}
+}
+
+func unlinkCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Take NAME's account from the company account that it is linked to, and log it out everywhere. NAME then needs a link
+from parley user reset NAME, to choose a password or to link another company account.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return withUser(a, list[0], func(s *cluster.Session, name string) error {
+				return changeUser(cmd.Context(), s, chat.Unlink{Name: name}, render.AccountJSON{Name: name, State: "unlinked"}, "is linked to no company account.")
+			})
+		},
+	}
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"crypto/sha256"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/internal/onetime"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// signInRoom is a cluster with passwords, and the account ada in the profile "desk".
+type signInRoom struct{ *room }
+
+func newSignInRoom(t *testing.T) signInRoom {
+	tier.Slow(t)
+	r := signInRoom{newRoom(t, false)}
+	r.script("desk", exit.OK, "signup ada --password-stdin", render.SignupDone)
+	return r
+}
+
+func (r signInRoom) operate(cmd chat.Command) {
+	r.Helper()
+	_, err := realnet.Operate(r.Context(), r.servers.nodes[0].home, cmd)
+	ok(r.T, err)
+}
+
+// script runs a command without a terminal, with the password on its standard input.
+func (r signInRoom) script(home string, code int, line, want string) string {
+	r.Helper()
+	cmd := parley(r, filepath.Join(r.dir, home), r.servers.addresses(), strings.Fields(line)...)
+	cmd.Stdin = strings.NewReader("secret\n")
+	out, _ := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+		r.Fatalf("parley %s: exit %d, want %d and %q:\n%s", line, cmd.ProcessState.ExitCode(), code, want, out)
+	}
+	return string(out)
+}
+
+func (r signInRoom) sit(home, line string) *sitter {
+	return sit(r.T, filepath.Join(r.dir, home), r.servers.addresses(), strings.Fields(line)...)
+}
+
+func (r signInRoom) ends(s *sitter, code int) {
+	r.Helper()
+	if err := s.cmd.Wait(); s.cmd.ProcessState.ExitCode() != code {
+		r.Fatalf("%q: %v, want exit code %d", s.cmd.Args[1:], err, code)
+	}
+}
+
+// answer types a line once a prompt has come.
+func (s *sitter) answer(prompt, line string) {
+	s.see(prompt)
+	s.press(line + "\r")
+}
+
+var seedText, codeText = regexp.MustCompile(`[A-Z2-7]{32}`), regexp.MustCompile(`(?:[A-Z2-7]{4}-){3}[A-Z2-7]{4}`)
+
+// scan takes the key from the screen, and mistypes its code once.
+func (s *sitter) scan() (seed string) {
+	seed = seedText.FindString(s.see(render.AskCode))
+	s.press("12345\r")
+	s.see("wrong code")
+	s.answer(render.AskCode, onetime.Code(seed, time.Now()))
+	return seed
+}
+
+// Single commands add an app and ask for codes. A script is told what is missing, and an administrator helps after a loss.
+func TestTerminalSecondFactor(t *testing.T) {
+	r := newSignInRoom(t)
+	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
+	s := r.sit("desk", "factor add")
+	s.answer("Password: ", "secret")
+	next := onetime.Code(s.scan(), time.Now().Add(30*time.Second))
+	recovery := codeText.FindAllString(s.see("the app is added"), -1)
+	r.ends(s, exit.OK)
+
+	r.script("laptop", exit.Refused, "login ada --password-stdin", "the password is not enough")
+	r.script("laptop", exit.OK, "login ada --password-stdin --code "+next, render.LoginDone)
+	s = r.sit("third", "login ada")
+	s.answer("Password: ", "secret")
+	s.answer(render.AskCode, next)
+	s.see("used already")
+	s.answer(render.AskCode, strings.ToLower(recovery[9]))
+	r.ends(s, exit.OK)
+	r.script("third", exit.OK, "factor list", "recovery codes left: 9")
+	r.script("third", exit.OK, "factor recovery-codes --json", `"left":10`)
+	r.script("fourth", exit.Refused, "login ada --password-stdin --code "+recovery[0], "wrong code")
+
+	r.script("root", exit.OK, "signup root --password-stdin", "")
+	r.operate(chat.SetRole{Name: "root", Admin: true})
+	r.script("root", exit.OK, "user list", "authenticator app")
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "no second factor")
+	r.script("laptop", exit.Refused, "whoami", "logged out by the administrator root")
+	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
+}
+
+// Where a factor is required, 1|NAME adds one, and 2|NAME asks for its code. Only an operator's rescue link needs none.
+func TestLineModeSecondFactor(t *testing.T) {
+	r := newSignInRoom(t)
+	r.operate(chat.Set{Name: "second-factor", Value: "required"})
+	r.script("desk", exit.OK, "whoami", "parley factor add")
+	r.script("bob", exit.Refused, "signup bob --password-stdin", "requires a second factor")
+	s := r.sit("bob", "")
+	s.answer(askDoor, "1|bob")
+	s.answer("Password: ", "secret")
+	s.answer("Password: ", "secret")
+	s.scan()
+	s.see("recovery codes")
+	r.operate(chat.EndDevices{Name: "bob", All: true})
+	recovery := codeText.FindString(s.see("2|bob logs in again"))
+	s.answer(askDoor, "2|bob")
+	s.answer("Password: ", "secret")
+	s.answer(render.AskCode, recovery)
+	s.see(render.LoginDone)
+
+	keys, err := realnet.ReadKeys(r.servers.nodes[0].home)
+	ok(t, err)
+	code, reset := trust.NewReset("bob", time.Hour)
+	r.operate(chat.CreateRescue(reset))
+	link := strings.Replace(trust.ResetLink{Invitation: keys.Invitation(code), Name: "bob"}.String(), "/reset#", "/rescue#", 1)
+	r.script("other", exit.OK, "reset "+link, render.LoginDone)
+	id := strings.Fields(r.script("other", exit.OK, "factor list", ""))[0]
+	r.script("other", exit.Refused, "factor remove "+id, "your last one")
+	r.operate(chat.Set{Name: "second-factor", Value: "optional"})
+	r.script("other", exit.OK, "factor remove "+id, "Removed.")
+}
+
+// A browser's approval logs a terminal in, and deletes its account, also where the browser has to take over for that.
+func TestTerminalApprovedInABrowser(t *testing.T) {
+	r := newSignInRoom(t)
+	cfg := client.Config{Servers: r.servers.addresses(), Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: time.Minute}
+	browser, err := client.New(cfg)
+	ok(t, err)
+	defer browser.Close()
+	approve := func(s *sitter) {
+		code, _ := chat.ParseApproval(codeText.FindString(s.see("Waiting")))
+		for _, cmd := range []chat.Command{chat.Login{Name: "ada", Token: sha256.Sum256(cfg.Secret[:]), Takeover: true}, chat.Prove{}, chat.ApproveDevice{Code: code}} {
+			if reply, err := browser.Do(t.Context(), cmd, "secret"); err != nil || reply.Code != "" {
+				t.Fatalf("%T: %s, %v", cmd, reply.Code, err)
+			}
+		}
+		r.ends(s, exit.OK)
+	}
+	r.script("laptop", exit.Usage, "login", "")
+	for _, line := range []string{"login --browser", "delete-account --yes --browser"} {
+		s := r.sit("laptop", line)
+		s.see("Waiting")
+		s.press("\x03")
+		r.ends(s, exit.Interrupted)
+		approve(r.sit("laptop", line))
+	}
+	r.script("laptop", exit.NoSuch, "login ada --password-stdin", "no such user")
+}
+
+// A message that waits in the outbox when its session ends is kept for the account, and sent once when its author says so.
+func TestUnsentMessageSurvivesItsSession(t *testing.T) {
+	r := newSignInRoom(t)
+	for _, next := range []string{"login ada --password-stdin", "line mode"} {
+		r.servers.stop()
+		s := r.sit("desk", "")
+		s.answer("shows all commands", "@ada before "+next)
+		s.answer("pending", "\\quit")
+		r.ends(s, exit.Unknown)
+		ok(t, r.servers.start())
+		r.operate(chat.EndDevices{Name: "ada", All: true})
+		if next == "line mode" {
+			s = r.sit("desk", "")
+			s.answer(askDoor, "2|ada")
+			s.answer("Password: ", "secret")
+			s.see("unsent: send ada  before " + next)
+		} else {
+			r.script("desk", exit.OK, next, "unsent: send ada  before "+next)
+		}
+		r.script("desk", exit.OK, "outbox", "before "+next)
+		r.script("desk", exit.OK, "outbox resend", "before "+next)
+		r.script("desk", exit.OK, "outbox resend", "no message")
+		if history := r.script("desk", exit.OK, "history ada", ""); strings.Count(history, "before "+next) != 1 {
+			t.Fatalf("the history is:\n%s", history)
+		}
+	}
+}

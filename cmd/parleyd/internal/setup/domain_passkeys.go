@@ -1,0 +1,34 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+)
+
+// warnOfPasskeys names the people whose passkeys were made for another name than the domain, which may be empty. The cluster keeps
+// these passkeys, so the earlier name brings them back.
+func warnOfPasskeys(ctx context.Context, w io.Writer, data, domain string) {
+	owners := map[string][]string{}
+	for a, err := range realnet.ReadAccounts(ctx, data, "") {
+		if err != nil {
+			fmt.Fprintf(w, "parleyd: warning: passkeys stop working when the page's name changes, and their owners cannot be listed: %v\n", err)
+		} else if a.Passkeys > 0 && a.PasskeyHost != domain {
+			owners[a.PasskeyHost] = append(owners[a.PasskeyHost], a.Name)
+		}
+	}
+	for _, host := range slices.Sorted(maps.Keys(owners)) {
+		fmt.Fprintf(w, "parleyd: warning: passkeys that were made at %s stop working under any other name. These people have one: %s\n",
+			host, strings.Join(owners[host], ", "))
+	}
+	if len(owners) > 0 {
+		fmt.Fprintf(w, "they sign in with their password and a one-time or recovery code, and add a new passkey. For somebody without codes: %s\n",
+			cli.DirOf(data).Command("parleyd user reset-factors NAME"))
+	}
+}

@@ -1,0 +1,330 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// A second factor is an authenticator app (RFC 6238) or a passkey. The first one comes with recovery codes. This file adds, removes
+// and lists them; factor_proof.go decides whether a code or a signature counts. The rules are in rules/factors.md.
+
+// The refusals of changes to second factors.
+const (
+	// NoSuchFactor means that the account has no authenticator app or passkey with that id.
+	// Rejected: `parley factor list` shows the ids.
+	NoSuchFactor Code = "E_NO_SUCH_FACTOR"
+	// TooManyPasskeys means that the account has 20 passkeys.
+	// Rejected: remove one first.
+	TooManyPasskeys Code = "E_TOO_MANY_PASSKEYS"
+)
+
+// RecoveryCodes is how many recovery codes an account gets at once.
+const RecoveryCodes = 10
+
+const (
+	maxPasskeys     = 20
+	recoveryHashLen = 32
+)
+
+// Passkey is the public part of a WebAuthn credential.
+type Passkey struct {
+	Credential string // its id, unique in the cluster
+	Key        string // in COSE form
+	Host       string // the RP ID: browsers use the passkey only at this name
+	Name       string // chosen by its owner
+}
+
+func (k Passkey) wellFormed() bool {
+	return k.Credential != "" && len(k.Credential) <= 1023 && k.Key != "" && len(k.Key) <= 4096 &&
+		k.Host != "" && len(k.Host) <= 253 && printableASCII(k.Host)
+}
+
+func validSeed(seed string) bool { return 16 <= len(seed) && len(seed) <= 64 }
+
+// NewFactor is what a proof ByNewFactor brings: an app or a passkey, recovery codes, or both.
+type NewFactor struct {
+	Seed     string // of an app
+	Passkey  Passkey
+	Recovery string // the SHA-256 of each code, one after the other
+}
+
+func (n *NewFactor) wellFormed(first bool) bool {
+	switch key := n.Passkey != (Passkey{}); {
+	case (first || n.Recovery != "") && len(n.Recovery) != RecoveryCodes*recoveryHashLen:
+		return false
+	case n.Seed != "":
+		return validSeed(n.Seed) && !key
+	case key:
+		return n.Passkey.wellFormed()
+	}
+	return !first && n.Recovery != ""
+}
+
+func (n *NewFactor) appendTo(b []byte) []byte {
+	for _, text := range [...]string{n.Seed, n.Passkey.Credential, n.Passkey.Key, n.Passkey.Host, n.Passkey.Name, n.Recovery} {
+		b = appendText(b, text)
+	}
+	return b
+}
+
+func (r *reader) newFactor() NewFactor {
+	return NewFactor{r.text(), Passkey{r.text(), r.text(), r.text(), r.text()}, r.text()}
+}
+
+// factors are those of one account. While it has this value, its password alone is no way in. Only a salvage can leave it without
+// an app and a passkey.
+type factors struct {
+	app      authenticator // zero: there is none
+	passkeys []*storedPasskey
+	recovery string // the hashes of the unused codes
+
+	failures    uint64 // wrong codes since a factor was accepted
+	lockedUntil int64  // cluster time before which no code of the app counts
+	challenged  uint64 // the entry that spent a challenge last. It has also spent all that were issued before it
+}
+
+// factorUse is what apps and passkeys have in common.
+type factorUse struct {
+	id          uint64 // the entry that added it
+	added, used int64  // dates
+	counter     uint64 // the last accepted time step of an app, or the signature counter of a passkey
+}
+
+type authenticator struct {
+	factorUse
+	seed string
+}
+
+type storedPasskey struct {
+	factorUse
+	Passkey
+}
+
+func comparePasskey(k *storedPasskey, id uint64) int { return cmp.Compare(k.id, id) }
+
+func (a *account) hasFactors() bool { return a.extra != nil && a.extra.factors != nil }
+
+// factors gives them to be read.
+func (a *account) factors() factors {
+	if !a.hasFactors() {
+		return factors{}
+	}
+	return *a.extra.factors
+}
+
+func (f factors) count() uint64 { return bit(f.app.id != 0) + uint64(len(f.passkeys)) }
+
+func (f factors) passkey(id uint64) *storedPasskey { return lookup(f.passkeys, id, comparePasskey) }
+
+// editFactors gives them to be changed.
+func (s *State) editFactors(a *account) *factors {
+	if !a.hasFactors() {
+		a.editExtras().factors = &factors{}
+	}
+	s.touchRow(factorTable, rowKey{uint64(a.uid)})
+	return a.extra.factors
+}
+
+// AddFactor gives the caller's account what its proof ByNewFactor brings. An app replaces the earlier one, and so do recovery codes.
+// The device needs a fresh proof.
+type AddFactor struct{}
+
+func (AddFactor) info() Info {
+	return Info{Kind: 223, Name: "addfactor", Level: Upkeep, From: FromAccounts, Rate: Writing, Ways: waysOf(ByNewFactor)}
+}
+
+func (AddFactor) appendTo(b []byte) []byte { return b }
+
+func (AddFactor) decode(*reader) Command { return AddFactor{} }
+
+func (AddFactor) apply(s *State, x execution) {
+	a, unproved := x.caller(), s.refuseUnproved(x)
+	in, _ := s.signInOf(x.device)
+	if x.at.Time < in.freshUntil && s.refuseWay(a, in.way) == FactorNeeded { // the password is all that it has
+		unproved = OK
+	}
+	if x.out.Result.Code = cmp.Or(s.refuseFactors(a), unproved, s.refuseEnrolment(x.at, a, x.evidence.Proof)); x.out.Result.Code != OK {
+		return
+	}
+	if s.spendProof(x, a); in.way == ByPassword { // or the next step would ask for a code, and this one's is used
+		in.way = ByNewFactor
+		s.signIns.put(s, in)
+	}
+}
+
+// refuseFactors says why an account can have no second factor.
+func (s *State) refuseFactors(a *account) Code {
+	switch {
+	case s.settings.OpenAuth:
+		return NoPasswords
+	case a.program:
+		return IsBot
+	case s.isLinked(a):
+		return CompanySignIn
+	}
+	return OK
+}
+
+func (s *State) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
+	switch {
+	case p == nil || p.Way != ByNewFactor:
+		return BadProof
+	case p.Refusal != OK:
+		return p.Refusal
+	case !p.Factor.wellFormed(!a.hasFactors()), s.passkeyOwners[p.Factor.Passkey.Credential] != nil:
+		return BadProof
+	case p.Factor.Passkey == Passkey{}:
+		return OK
+	case a.factors().hasSpent(at, p.Challenge):
+		return ProofSpent
+	case len(a.factors().passkeys) >= maxPasskeys:
+		return TooManyPasskeys
+	}
+	return OK
+}
+
+func (s *State) enrol(at Stamp, a *account, p *Proof) {
+	f, use := s.editFactors(a), factorUse{id: at.Index, added: at.Date, counter: p.Counter}
+	if p.Factor.Seed != "" {
+		f.app = authenticator{use, strings.Clone(p.Factor.Seed)}
+	}
+	if p.Factor.Passkey != (Passkey{}) {
+		f.challenged = at.Index
+		s.putPasskey(a, use, p.Factor.Passkey)
+		s.touchRow(passkeyTable, rowKey{uint64(a.uid), use.id})
+	}
+	f.recovery = cmp.Or(strings.Clone(p.Factor.Recovery), f.recovery)
+}
+
+func (s *State) putPasskey(a *account, use factorUse, k Passkey) {
+	k = Passkey{strings.Clone(k.Credential), strings.Clone(k.Key), strings.Clone(k.Host), strings.Clone(cleanLabel(k.Name))}
+	f := a.extra.factors
+	f.passkeys = insert(f.passkeys, &storedPasskey{use, k}, use.id, comparePasskey)
+	s.passkeyOwners[k.Credential] = a
+}
+
+// RemoveFactor removes the caller's app or one of its passkeys. The recovery codes go with the last one. The device needs a fresh proof.
+type RemoveFactor struct{ ID uint64 }
+
+func (RemoveFactor) info() Info {
+	return Info{Kind: 224, Name: "removefactor", Level: Upkeep, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
+}
+
+func (c RemoveFactor) appendTo(b []byte) []byte { return appendNumber(b, c.ID) }
+
+func (RemoveFactor) decode(r *reader) Command { return RemoveFactor{r.number()} }
+
+func (c RemoveFactor) apply(s *State, x execution) {
+	a := x.caller()
+	if x.out.Result.Code = cmp.Or(s.refuseUnproved(x), s.refuseToRemoveFactor(a, c.ID)); x.out.Result.Code != OK {
+		return
+	}
+	switch f := s.editFactors(a); {
+	case f.count() == 1:
+		s.dropFactors(a)
+	case f.app.id == c.ID:
+		f.app = authenticator{}
+	default:
+		s.dropPasskey(a, f.passkey(c.ID))
+	}
+	s.endGrants(a)
+	s.endOtherProofs(x.device)
+}
+
+func (s *State) refuseToRemoveFactor(a *account, id uint64) Code {
+	switch f := a.factors(); {
+	case id == 0 || f.app.id != id && f.passkey(id) == nil:
+		return NoSuchFactor
+	case f.count() == 1 && s.needsFactor(a):
+		return FactorNeeded
+	}
+	return OK
+}
+
+// ResetFactors removes all second factors of somebody who has lost them. Password and devices stay. Result.Discarded counts the
+// factors. An administrator's device needs a fresh proof.
+type ResetFactors struct{ Name string }
+
+func (ResetFactors) info() Info {
+	return Info{Kind: 225, Name: "resetfactors", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c ResetFactors) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (ResetFactors) decode(r *reader) Command { return ResetFactors{r.text()} }
+
+func (c ResetFactors) apply(s *State, x execution) {
+	switch a := s.target(x.by(), c.Name, x.out); {
+	case a == nil:
+	case x.device != nil && s.refuseUnproved(x) != OK:
+		x.out.Result = Result{Code: ProofNeeded}
+	case a.hasFactors():
+		x.out.Name, x.out.Result.Discarded = a.name, a.factors().count()
+		s.dropFactors(a)
+		s.endGrants(a)
+		s.endOtherProofs(&device{owner: a}) // or the lost phone could add a factor of its own
+	}
+}
+
+func (ResetFactors) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "removed the second factors of " + out.Name
+}
+
+func (s *State) dropFactors(a *account) {
+	if !a.hasFactors() {
+		return
+	}
+	for _, k := range slices.Backward(s.editFactors(a).passkeys) {
+		s.dropPasskey(a, k)
+	}
+	a.extra.factors = nil
+}
+
+func (s *State) dropPasskey(a *account, k *storedPasskey) {
+	a.extra.factors.passkeys = without(a.extra.factors.passkeys, k.id, comparePasskey)
+	delete(s.passkeyOwners, k.Credential)
+	s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
+}
+
+// Factor is what its owner sees of an app or a passkey.
+type Factor struct {
+	ID      uint64
+	Passkey bool
+
+	Name, Host, Credential string // of a passkey
+
+	Added, Used int64 // dates; Used is 0 before the first use
+}
+
+// FactorList has the second factors of an account: the app, then the passkeys from the oldest on.
+type FactorList struct {
+	List     []Factor
+	Recovery int // codes that are unused
+}
+
+// Factors lists those of a living account.
+func (s *State) Factors(uid UID) FactorList {
+	f := s.byUID(uid).factors()
+	l := FactorList{Recovery: len(f.recovery) / recoveryHashLen}
+	if f.app.id != 0 {
+		l.List = append(l.List, Factor{ID: f.app.id, Added: f.app.added, Used: f.app.used})
+	}
+	for _, k := range f.passkeys {
+		l.List = append(l.List, Factor{k.id, true, k.Name, k.Host, k.Credential, k.added, k.used})
+	}
+	return l
+}
+
+// HasPasskeys says whether any account has one.
+func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
+
+// describe adds what administrators see of an account's factors.
+func (f factors) describe(shown *Account) {
+	if shown.App, shown.Passkeys = f.app.id != 0, len(f.passkeys); shown.Passkeys > 0 {
+		shown.PasskeyHost = f.passkeys[shown.Passkeys-1].Host
+	}
+}

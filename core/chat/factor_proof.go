@@ -1,0 +1,162 @@
+package chat
+
+import "cmp"
+
+// The leader's shell says which time step a code belongs to, or that a signature is genuine. Whether that counts is decided here,
+// in the order of the log. So a code works once, and wrong ones are counted, whichever servers lead or die.
+
+// The refusals of a sign-in for its second factor.
+const (
+	// CodeNeeded means that the password or the reset link is right, but the account has a second factor.
+	// Rejected: sign in again with a one-time code, a recovery code or a passkey. For a client that cannot ask for these, the page
+	// makes a single-use password.
+	CodeNeeded Code = "E_CODE_NEEDED"
+	// FactorNeeded means that the setting `second-factor` is `required`, and the account has none, or would be left without one.
+	// Rejected: add an authenticator app or a passkey. The page and `parley login` offer that when you sign in.
+	FactorNeeded Code = "E_FACTOR_NEEDED"
+	// BadCode means that a one-time code is wrong, or that a recovery code is wrong or used.
+	// Rejected: type the code that the app shows now. If that fails too, check the clocks of the phone and of the servers.
+	BadCode Code = "E_BAD_CODE"
+	// CodeUsed means that this one-time code, or a later one, was accepted before.
+	// Rejected: wait until the app shows the next code.
+	CodeUsed Code = "E_CODE_USED"
+	// CodesLocked means that the account takes no one-time codes for a while, after five or more wrong ones. `Result.Seq` has the
+	// seconds that are left.
+	// Rejected: wait, or use a recovery code or a passkey. If the wrong codes were not yours, change your password.
+	CodesLocked Code = "E_CODES_LOCKED"
+)
+
+// From the fifth wrong code on, each one doubles the wait. Somebody with the password gets fewer than 400 guesses in a year in which
+// the owner does not sign in, and each is right with a chance of 3 in a million.
+const (
+	failuresBeforeLock = 5
+	firstLockNs        = 30 * second
+	longestLockNs      = dayNs
+)
+
+func (w Way) isFactor() bool { return waysOf(ByCode, ByRecoveryCode, ByPasskey, ByNewFactor).Has(w) }
+
+// needsFactor says that the setting second-factor applies to an account.
+func (s *State) needsFactor(a *account) bool {
+	return s.settings.RequireFactor && s.refuseFactors(a) == OK && !s.mustLink(a)
+}
+
+func (s *State) mustEnrol(a *account) bool { return s.needsFactor(a) && !a.hasFactors() }
+
+// AppSeed gives the seed and the id of an account's app, for the leader's shell. They are zero if there is none.
+func (s *State) AppSeed(uid UID) (seed string, id uint64) {
+	if a := s.byUID(uid); a != nil {
+		return a.factors().app.seed, a.factors().app.id
+	}
+	return "", 0
+}
+
+// FindPasskey gives the passkey with a credential id, for the leader's shell. All is zero if there is none.
+func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint64) {
+	if a := s.passkeyOwners[credential]; a != nil {
+		for _, k := range a.factors().passkeys {
+			if k.Credential == credential {
+				return k.Passkey, a.uid, k.id
+			}
+		}
+	}
+	return Passkey{}, 0, 0
+}
+
+// refuseFactorProof judges a proof whose way isFactor. It changes nothing but the count of wrong codes.
+func (s *State) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
+	switch f := a.factors(); {
+	case p.Way == ByCode:
+		return s.refuseCode(at, a, p)
+	case p.Way == ByPasskey:
+		return f.refusePasskey(at, p)
+	case p.Way == ByNewFactor && a.hasFactors(): // or the password alone would replace them
+		return CodeNeeded
+	case p.Way == ByNewFactor:
+		return cmp.Or(s.refuseFactors(a), s.refuseEnrolment(at, a, p))
+	case p.Refusal != OK || f.findRecovery(p.Data) < 0: // 80 bits need no lock, and so the owner gets in while somebody guesses
+		return BadCode
+	}
+	return OK
+}
+
+func (s *State) refuseCode(at Stamp, a *account, p *Proof) Code {
+	switch f := a.factors(); {
+	case f.app.id == 0:
+		return BadCode
+	case p.Version != f.app.id:
+		return Retry
+	case at.Time < f.lockedUntil:
+		return CodesLocked
+	case p.Refusal != OK:
+		s.editFactors(a).countFailure(at)
+		return BadCode
+	case p.Counter <= f.app.counter:
+		return CodeUsed
+	}
+	return OK
+}
+
+func (f *factors) countFailure(at Stamp) {
+	if f.failures++; f.failures >= failuresBeforeLock {
+		f.lockedUntil = at.Time + min(int64(firstLockNs)<<min(f.failures-failuresBeforeLock, 20), longestLockNs)
+	}
+}
+
+// refusal is the result for a code of refuseProof.
+func (a *account) refusal(at Stamp, code Code) Result {
+	if code == CodesLocked {
+		return Result{Code: code, Seq: uint64((a.factors().lockedUntil - at.Time + second - 1) / second)}
+	}
+	return Result{Code: code}
+}
+
+func (f factors) refusePasskey(at Stamp, p *Proof) Code {
+	switch k := f.passkey(p.Version); {
+	case p.Refusal != OK:
+		return p.Refusal
+	case k == nil:
+		return BadProof
+	case f.hasSpent(at, p.Challenge):
+		return ProofSpent
+	case p.Counter != 0 && p.Counter <= k.counter: // the key was copied. Synced passkeys always count 0
+		return BadProof
+	}
+	return OK
+}
+
+// hasSpent says whether a challenge that was issued at a position is of no use any more. So strangers can ask for any number of
+// challenges, and none is stored. A position that is still to come belongs to a history that was rolled back.
+func (f factors) hasSpent(at Stamp, issued uint64) bool {
+	return issued < f.challenged || issued >= at.Index
+}
+
+// findRecovery gives the offset of a hash, or -1.
+func (f factors) findRecovery(hash string) int {
+	for i := 0; i < len(f.recovery); i += recoveryHashLen {
+		if f.recovery[i:i+recoveryHashLen] == hash {
+			return i
+		}
+	}
+	return -1
+}
+
+// spendFactorProof uses up a proof that was not refused, once its command has succeeded.
+func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
+	f := s.editFactors(a)
+	f.failures, f.lockedUntil = 0, 0
+	switch p.Way {
+	case ByCode:
+		f.app.counter, f.app.used = p.Counter, at.Date
+	case ByRecoveryCode:
+		for i := f.findRecovery(p.Data); i >= 0; i = f.findRecovery(p.Data) {
+			f.recovery = f.recovery[:i] + f.recovery[i+recoveryHashLen:]
+		}
+	case ByPasskey:
+		k := f.passkey(p.Version)
+		k.counter, k.used, f.challenged = max(k.counter, p.Counter), at.Date, at.Index
+		s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
+	case ByNewFactor:
+		s.enrol(at, a, p)
+	}
+}

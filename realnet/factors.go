@@ -1,0 +1,128 @@
+package realnet
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/onetime"
+	"parley/realnet/internal/passkey"
+)
+
+// PasskeyChallenge issues a challenge to a page at origin, for the passkeys of host. It holds the leader's read index, so it needs a
+// majority. Any later leader accepts it, once and for ten minutes.
+func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origin, host string) ([]byte, error) {
+	ctx, stop := context.WithTimeout(ctx, forwardWithin)
+	defer stop()
+	conn.guest.keepPace(ctx, 1)
+	s := g.server
+	r := s.postUntilDecided(ctx, replica.Call{Query: replica.Barrier{}})
+	if r.Class != session.Applied {
+		return nil, errNoMajority
+	}
+	return s.relyingParty().Challenge(origin, host, uint64(r.Pos.Index), time.UnixMilli(s.cfg.WallDate()))
+}
+
+func (s *Server) relyingParty() passkey.Party {
+	return passkey.Party{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
+}
+
+// factorChecker checks codes and passkeys outside the loop, one at a time. It shares no worker with passwords or the provider, which
+// take far longer.
+type factorChecker struct {
+	jobs chan factorJob
+	done sync.WaitGroup
+}
+
+type factorJob struct {
+	replica.CheckProof
+	proof, from string
+}
+
+const factorQueue = 64
+
+func newFactorChecker(s *Server) *factorChecker {
+	c := &factorChecker{jobs: make(chan factorJob, factorQueue)}
+	c.done.Go(func() {
+		for job := range c.jobs {
+			proof, err := job.check(s.relyingParty(), time.UnixMilli(s.cfg.WallDate()))
+			if err != nil {
+				proof = chat.Proof{Refusal: factorRefusal(err)}
+			}
+			if err != nil && s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) {
+				s.log.Info("a second factor is refused", "from", job.from, "why", err)
+			}
+			s.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: proof}})
+		}
+	})
+	return c
+}
+
+func (c *factorChecker) close() {
+	close(c.jobs)
+	c.done.Wait()
+}
+
+func (l *loop) handOutFactors() {
+	for _, check := range l.out.Proofs {
+		switch secrets, ok := l.secretsOf(check.Conn, check.Call); {
+		case check.Way == chat.ByProvider:
+		case !ok || len(l.factors.jobs) == factorQueue: // only the loop adds to it
+			l.again = append(l.again, replica.ProofChecked{ID: check.ID, Busy: true})
+		default:
+			l.factors.jobs <- factorJob{check, secrets.Proof, l.conns[check.Conn].origin}
+		}
+	}
+}
+
+var errWrongCode = errors.New("the code is wrong, or the clocks of the phone and this server differ by more than 30 seconds")
+
+func factorRefusal(err error) chat.Code {
+	switch {
+	case errors.Is(err, errWrongCode):
+		return chat.BadCode
+	case errors.Is(err, passkey.ErrExpired):
+		return chat.ProofSpent
+	}
+	return chat.BadProof
+}
+
+func (j factorJob) check(party passkey.Party, now time.Time) (proof chat.Proof, _ error) {
+	var ok bool
+	switch j.Way {
+	case chat.ByPasskey:
+		return party.Verify([]byte(j.proof), j.Passkey, now)
+	case chat.ByNewFactor:
+		return checkEnrolment(j.proof, party, now)
+	case chat.ByCode:
+		proof.Counter, ok = onetime.Step(j.Seed, j.proof, now)
+	case chat.ByRecoveryCode:
+		proof.Data, ok = onetime.HashRecovery(j.proof)
+	}
+	if !ok {
+		return proof, errWrongCode
+	}
+	return proof, nil
+}
+
+func checkEnrolment(text string, party passkey.Party, now time.Time) (proof chat.Proof, _ error) {
+	e, factor, err := onetime.ParseEnrolment(text)
+	switch {
+	case err != nil:
+	case e.Passkey != nil:
+		proof, err = party.Register(e.Passkey, now)
+		factor.Passkey = proof.Factor.Passkey
+		factor.Passkey.Name = e.Name
+	case factor.Seed != "":
+		var ok bool
+		if proof.Counter, ok = onetime.Step(factor.Seed, e.Code, now); !ok {
+			err = errWrongCode
+		}
+	}
+	proof.Factor = factor
+	return proof, err
+}

@@ -1,0 +1,155 @@
+// Package passkey issues the challenges of WebAuthn, and verifies what browsers answer. It keeps no state. A challenge is signed,
+// so any server can issue it and any leader can verify it. It holds a position of the log, by which package chat lets it work once.
+package passkey
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/go-webauthn/webauthn/protocol"
+	"github.com/go-webauthn/webauthn/protocol/webauthncose"
+
+	"parley/core/chat"
+)
+
+const challengeLife = 10 * time.Minute
+
+// ErrExpired says that the answer to a challenge came too late.
+var ErrExpired = errors.New("the challenge has expired, or the servers' clocks differ")
+
+// Party is a cluster as WebAuthn's relying party.
+type Party struct {
+	Secret  []byte // that all its servers share
+	Cluster []byte // its id. A restored cluster has another, and uses positions again
+}
+
+// The bytes of a challenge are its signature, a head, and the host.
+type head struct {
+	Position uint64
+	Issued   int64 // Unix seconds
+	Random   [16]byte
+}
+
+// Challenge makes one for a page at origin whose RP ID is host.
+func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([]byte, error) {
+	u, err := url.Parse(origin)
+	switch {
+	case net.ParseIP(strings.Trim(host, "[]")) != nil:
+		return nil, errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")
+	case err != nil || host == "" || len(host) > 253 || !strings.HasSuffix("."+u.Hostname(), "."+host):
+		return nil, fmt.Errorf("a page at %.80q cannot use the passkeys of %.80q", origin, host)
+	}
+	h := head{Position: position, Issued: now.Unix()}
+	rand.Read(h.Random[:])                             // never fails
+	body, _ := binary.Append(nil, binary.BigEndian, h) // its size is fixed
+	body = append(body, host...)
+	return append(p.sign(origin, body), body...), nil
+}
+
+func (p Party) sign(origin string, body []byte) []byte {
+	mac := hmac.New(sha256.New, p.Secret)
+	fmt.Fprintf(mac, "parley passkey challenge %x %q %x", p.Cluster, origin, body)
+	return mac.Sum(nil)
+}
+
+// open checks that a browser answers a challenge of this cluster, in time and at the origin for which it was issued.
+func (p Party) open(c *protocol.CollectedClientData, now time.Time) (position uint64, host string, _ error) {
+	b, err := base64.RawURLEncoding.DecodeString(c.Challenge)
+	if err != nil || len(b) < sha256.Size || !hmac.Equal(b[:sha256.Size], p.sign(c.Origin, b[sha256.Size:])) {
+		return 0, "", fmt.Errorf("this cluster has not issued the challenge to a page at %.80q", c.Origin)
+	}
+	var h head
+	n, err := binary.Decode(b[sha256.Size:], binary.BigEndian, &h)
+	if err != nil || now.Sub(time.Unix(h.Issued, 0)).Abs() > challengeLife {
+		return 0, "", ErrExpired
+	}
+	return h.Position, string(b[sha256.Size+n:]), nil
+}
+
+var algorithms = []protocol.CredentialParameter{
+	{Type: protocol.PublicKeyCredentialType, Algorithm: webauthncose.AlgES256},
+	{Type: protocol.PublicKeyCredentialType, Algorithm: webauthncose.AlgEdDSA},
+	{Type: protocol.PublicKeyCredentialType, Algorithm: webauthncose.AlgRS256},
+}
+
+// What both ceremonies demand. A passkey replaces the password, so its device must have verified the person.
+const (
+	allowFrames    = false
+	verifyUser     = true
+	verifyPresence = true
+)
+
+// Register verifies a new passkey, as navigator.credentials.create gives it. It fills Factor.Passkey, Counter and Challenge.
+func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
+	a, err := protocol.ParseCredentialCreationResponseBytes(answer)
+	if err != nil {
+		return proof, explain(err)
+	}
+	c, object := &a.Response.CollectedClientData, &a.Response.AttestationObject
+	position, host, err := p.open(c, now)
+	if err != nil {
+		return proof, err
+	}
+	// Any make of authenticator is welcome, so what it attests about itself is not even parsed.
+	object.Format, object.AttStatement = string(protocol.AttestationFormatNone), nil
+	if _, err := a.Verify(c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
+		allowFrames, verifyUser, verifyPresence, nil, algorithms, protocol.AttestationPolicy{}, protocol.SignaturePolicy{}); err != nil {
+		return proof, explain(err)
+	}
+	key := object.AuthData.AttData.CredentialPublicKey
+	if _, err := webauthncose.ParsePublicKey(key); err != nil { // it would lock its owner out
+		return proof, explain(err)
+	}
+	proof.Factor.Passkey = chat.Passkey{Credential: string(a.RawID), Key: string(key), Host: host}
+	proof.Counter, proof.Challenge = uint64(object.AuthData.Counter), position
+	return proof, nil
+}
+
+// Credential is the id of the passkey that an answer claims to come from; empty: it names none.
+func Credential(answer []byte) string {
+	var a struct{ RawID protocol.URLEncodedBase64 }
+	_ = json.Unmarshal(answer, &a) // Verify has the error
+	return string(a.RawID)
+}
+
+// Verify checks a signature, as navigator.credentials.get gives it. It fills Counter and Challenge. The flags about backups are not
+// compared with earlier ones, because password managers change them.
+func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
+	a, err := protocol.ParseCredentialRequestResponseBytes(answer)
+	if err != nil {
+		return proof, explain(err)
+	}
+	c := &a.Response.CollectedClientData
+	position, host, err := p.open(c, now)
+	switch {
+	case err != nil:
+		return proof, err
+	case string(a.RawID) != key.Credential:
+		return proof, errors.New("no account has this passkey")
+	case host != key.Host:
+		return proof, fmt.Errorf("the passkey is for %q, and was used at %q", key.Host, host)
+	}
+	if err := a.Verify(c.Challenge, host, "", []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
+		allowFrames, verifyUser, verifyPresence, []byte(key.Key), protocol.SignaturePolicy{}); err != nil {
+		return proof, explain(err)
+	}
+	return chat.Proof{Counter: uint64(a.Response.AuthenticatorData.Counter), Challenge: position}, nil
+}
+
+// explain adds the cause, which the library keeps apart. Strangers choose parts of it, so it is cut short.
+func explain(err error) error {
+	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
+		return fmt.Errorf("%.100s: %.100s", e.Details, e.DevInfo)
+	}
+	return fmt.Errorf("%.200v", err)
+}
