@@ -104,6 +104,7 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
+	{name: "internal/passkeytest"},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "realnet/emoji", tests: "core/chat " + examples + " " + rapid},
@@ -133,8 +134,7 @@ var rooms = []room{
 	{name: "realnet/internal/media", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
 	{name: "realnet/internal/socket", ours: inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
-	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: inRealnet("passkey/passkeytest")},
-	{name: "realnet/internal/passkey/passkeytest"},
+	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/words", ours: "realnet/emoji", modules: "golang.org/x/text"},
@@ -151,7 +151,7 @@ var rooms = []room{
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		machines + " core/successor internal/onetime internal/openid realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
-		tests: inRealnet("passkey/passkeytest testport webpush/pushtest") + "core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
+		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
@@ -244,7 +244,7 @@ var rooms = []room{
 		modules: "github.com/spf13", tests: inParleyd("servertest") +
 			"filippo.io/age cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites cmd/internal/slackexport " +
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
-			"internal/openid realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
+			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
 	{name: "cmd/parleysim", ours: "internal/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},

@@ -12,9 +12,9 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/onetime"
+	"parley/internal/passkeytest"
 	"parley/internal/tier"
 	"parley/realnet"
-	"parley/realnet/internal/passkey/passkeytest"
 	"parley/realnet/realnettest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/realnet/internal/passkey/passkeytest"
+	"parley/internal/passkeytest"
 )
 
 const origin, host = "https://n2.chat.test", "chat.test"

@@ -20,7 +20,7 @@ type Unsent struct {
 // NewUnsent names a message by the number that a device gave it.
 func NewUnsent(d *Device, dseq uint64, send chat.Send) Unsent {
 	command := chat.EncodeCommand(send)
-	return Unsent{fmt.Sprintf("parley unsent %x %d %x", d.ID, dseq, chat.Fingerprint(command)), command}
+	return Unsent{fmt.Sprintf("parley-unsent %x %d %x", d.ID, dseq, chat.Fingerprint(command)), command}
 }
 
 // Send is the message. It is empty if the file was damaged.

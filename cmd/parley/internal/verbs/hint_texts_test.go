@@ -42,11 +42,11 @@ func TestNamedCommandsExist(t *testing.T) {
 // The check finds each kind of mistake that only parley can have.
 func TestPlantedHintsAreFound(t *testing.T) {
 	for line, want := range map[string]string{
-		"parley room enter ops":     `parley room has no command "enter"`,
-		"parley login --takeover":   "parley login lacks NAME",
-		"parley --profile x sned a": `parley has no command "sned"`,
-		"parley send #ops hello":    "parley send has #ops, which a shell takes for a comment",
-		`\relabel ops`:              `line mode has no \relabel`,
+		"parley room enter ops":          `parley room has no command "enter"`,
+		"parley signup --password-stdin": "parley signup lacks NAME",
+		"parley --profile x sned a":      `parley has no command "sned"`,
+		"parley send #ops hello":         "parley send has #ops, which a shell takes for a comment",
+		`\relabel ops`:                   `line mode has no \relabel`,
 	} {
 		faults, _ := hintFaults(hinttest.TextsOf(t, "x.md", "```\n"+line+"\n```"))
 		if !slices.Equal(faults, []string{"x.md:2: " + want}) {

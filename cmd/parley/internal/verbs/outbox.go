@@ -50,7 +50,7 @@ func eachUnsent(s *cluster.Session, state string, do func(chat.UID, profile.Unse
 func resendCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
-		Long: `Send the messages that had no answer when your last session ended. parley outbox lists them as unsent.
+		Long: `Send the messages that had no answer when your last session ended. The outbox marks them as unsent.
 One may have arrived just before the end: parley history CONV shows that.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, cluster.ResendUnsent) },
 	}
