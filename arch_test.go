@@ -172,7 +172,7 @@ var rooms = []room{
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/place"},
 	{name: "cmd/internal/safename"},
-	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json golang.org/x/text"},
+	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},

@@ -146,6 +146,7 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return nil, notZip(r, err)
 	}
+	z.RegisterDecompressor(zip.Deflate, inflate)
 	var files []*File
 	var packed, json uint64
 	for _, f := range z.File {

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
 	"parley/realnet/progress"
@@ -49,28 +51,47 @@ type comparison struct {
 	unsure  map[int64][]*stored // such lists that only texts can tell apart, by date
 }
 
-// readBack calls each for the messages with some ordinals. It asks for the next page meanwhile.
-func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) (err error) {
-	const pageBytes = 32 << 20
-	pages := make(chan []chat.ImportedMessage)
-	go func() {
-		defer close(pages)
-		for some := range slices.Chunk(ordinals, min(max(pageBytes/r.site.MaxBody, 1), 2048)) {
-			ctx, stop := context.WithTimeout(r.ctx, callTime)
-			page, failed := r.to.Read(ctx, t.id, some)
-			if stop(); failed != nil {
-				err = fmt.Errorf("read %s back: %w", t.shownName(), failed)
-				return
-			}
-			pages <- page
+// readBack calls each for the messages with some ordinals. It asks for the next two pages meanwhile, because each page waits for the
+// leader, and keeps only one core of the server busy. A third would take the last of the store's readers from people.
+func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) error {
+	const pageBytes, ahead = 32 << 20, 2
+	type page struct {
+		errgroup.Group
+		list []chat.ImportedMessage
+	}
+	chunks := slices.Collect(slices.Chunk(ordinals, min(max(pageBytes/r.site.MaxBody, 1), 2048)))
+	pages := make([]page, len(chunks))
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer func() {
+		cancel()
+		for i := range pages {
+			_ = pages[i].Wait() // the first error is returned below
 		}
 	}()
-	for page := range pages {
-		for i := range page {
-			each(&page[i])
+	ask := func(i int) {
+		if i < len(pages) {
+			pages[i].Go(func() (err error) {
+				ctx, stop := context.WithTimeout(ctx, callTime)
+				defer stop()
+				pages[i].list, err = r.to.Read(ctx, t.id, chunks[i])
+				return err
+			})
 		}
 	}
-	return err
+	for i := range ahead {
+		ask(i)
+	}
+	for i := range pages {
+		if err := pages[i].Wait(); err != nil {
+			return fmt.Errorf("read %s back: %w", t.shownName(), err)
+		}
+		ask(i + ahead)
+		for j := range pages[i].list {
+			each(&pages[i].list[j])
+		}
+		pages[i].list = nil
+	}
+	return nil
 }
 
 // compare sets the presence of a target's entries, counts them, and amends those that differ.
