@@ -57,6 +57,13 @@ type Conversation struct {
 			File  String `json:"file_id"`
 			Empty Flag   `json:"is_empty"`
 		}] `json:"canvas"`
+		Tabs List[Object[struct {
+			Type  String          `json:"type"`
+			Label String          `json:"label"`
+			Data  Object[struct { // slackdump leaves it out
+				File String `json:"file_id"`
+			}] `json:"data"`
+		}]] `json:"tabs"`
 	}] `json:"properties"`
 	// Other programs than Slack put all kinds into channels.json.
 	Private  Flag  `json:"is_private"`

@@ -333,7 +333,8 @@ func (r *run) handOver(who *person) error {
 	if !r.living[who.former].Unclaimed {
 		return nil
 	}
-	r.report.adapt("account", "%s gets the conversations of %s, which is deleted. Its messages in rooms keep that name", who.name, who.formerName)
+	r.report.adapt("account", "%s gets the conversations of %s, which is deleted. Its messages in rooms keep the author \"%[2]s (deleted)\". To change that, %s",
+		who.name, who.formerName, importAnew)
 	if r.mode != importing {
 		return nil
 	}

@@ -22,6 +22,7 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	slices.SortStableFunc(have, func(a, b *stored) int { return cmp.Compare(a.note.part, b.note.part) })
 	head, want := have[0], c.convert(t, e, record)
 	if isStandIn(head) && !want.isDeleted() && !c.isGone(e) { // the root itself comes now
+		t.tally.lateRoots += len(have)
 		return nil
 	}
 	e.found(present, head)

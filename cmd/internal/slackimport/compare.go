@@ -151,7 +151,7 @@ func (c *comparison) take(read *chat.ImportedMessage) {
 	if m.Ordinal == t.now.Expired+1 && m.note.flags&noteLate == 0 {
 		t.compared.expiredMs = date
 	}
-	if len(c.sameAge) > 0 && c.sameAge[0].Basis.Message.Date != date {
+	if len(c.sameAge) > 0 && (c.sameAge[0].Basis.Message.Date != date || m.note.flags&noteLate != 0) { // a late root must find its stand-in
 		c.endSameAge()
 	}
 	if m.note.ts == 0 {

@@ -106,9 +106,14 @@ func (p *plan) balance(t *target) (records, standIns, lacking int) {
 	return records, standIns, lacking
 }
 
+// importAnew is the only way to give messages another author or thread.
+const importAnew = "delete the room, and import all exports again, oldest first, with --with-deleted-rooms. That undoes all that people have done there in Parley"
+
 func (p *plan) describeMessages(t *target) {
 	name, counts := t.shownName(), &t.tally
+	added := p.report.Changes.Messages
 	records, standIns, lacking := p.balance(t)
+	added = p.report.Changes.Messages - added
 	p.report.Conversations = append(p.report.Conversations, Conversation{
 		ID: cleanLine(t.from.id, maxSource), Name: name, Kind: kindWords[t.kind], Archived: t.archived, Records: records, Messages: counts.messages,
 	})
@@ -122,7 +127,13 @@ func (p *plan) describeMessages(t *target) {
 	}
 	tell("split", counts.split, "message", "split, to fit max-body=%d and %d files a message", p.site.MaxBody, chat.MaxFiles)
 	tell("thread", standIns, "thread", "without a first message, which is shown as deleted")
-	tell("thread", counts.lateRoots, "thread", "whose first message came after its replies: those stay under a deleted one")
+	tell("thread", counts.lateRoots, "thread", "whose replies were imported before its first message: they stay under a deleted one")
+	if counts.lateRoots > 0 && chat.IsRoom(name) && name != chat.General && !t.now.Used {
+		p.report.adapt("thread", "%s: to join those threads, %s", name, importAnew)
+	}
+	if t.continued && t.now.Used {
+		tell("late", added, "message", "added behind those written in Parley. Nobody is notified, but the unread count rises for members who have not read those")
+	}
 	tell("reaction", counts.lostReactions, "reaction", "left out, because the export does not say whose, or a message has more than %d", chat.MaxImportedReactions)
 	tell("reaction", counts.doubted, "reaction", "or pin left out, which somebody may have taken back in Parley")
 	tell("edit", counts.editedTwice, "message", "edited in both places: the text from Parley stays")

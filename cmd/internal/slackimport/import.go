@@ -181,7 +181,8 @@ func (r *run) askFirst() error {
 	}
 	for _, who := range r.people.all {
 		if who.namesake != "" {
-			lines = append(lines, fmt.Sprintf("The account %s exists, so %q of the export becomes %s. If they are one person, give --match", who.namesake, who.wanted, who.name))
+			lines = append(lines, fmt.Sprintf("The account %s exists, so %q of the export becomes %s. If they are one person, give --match now: "+
+				"a later match does not change the author of messages in rooms", who.namesake, who.wanted, who.name))
 		}
 	}
 	if len(lines) == 0 || r.mode != importing || r.Confirm == nil {

@@ -314,38 +314,6 @@ func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 	}
 }
 
-// nameUnread names what the export has beside its messages and their files.
-func (x *Export) nameUnread(shared map[string]bool) error {
-	for _, list := range [][3]string{{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"}, {"huddle_transcripts.json", "transcript", "transcripts"}} {
-		n := 0
-		err := decodeAll(x.archive.List(list[0]), func(f *slackarchive.Shared) {
-			if id := string(f.ID); !shared[id] {
-				n, shared[id] = n+1, id != ""
-				x.report.adapt("unread", "the %s %q is not imported: save it from Slack", list[1], cmp.Or(f.Title, f.Name, f.ID))
-			}
-		})
-		if err != nil {
-			x.report.adapt("unread", "%s is not imported, and cannot be read: %v", list[0], err)
-			x.unread = append(x.unread, list[0])
-		} else if n > 0 {
-			x.unread = append(x.unread, fmt.Sprint(n, " ", list[min(n, 2)]))
-		}
-	}
-	for _, c := range x.conversations {
-		if canvas := &c.record.Properties.Is.Canvas.Is; canvas.File != "" && !bool(canvas.Empty) && !shared[string(canvas.File)] {
-			x.report.adapt("unread", "the canvas of %s is not imported: save it from Slack", c.title())
-			x.unread = append(x.unread, "the canvas of "+c.title())
-		}
-	}
-	others := x.archive.Others(shared)
-	for _, name := range others {
-		x.report.adapt("unread", "%q is not imported, because no message has it", name)
-	}
-	x.unread = appendCount(x.unread, len(others), "file", " of no message")
-	x.unread = appendCount(x.unread, len(x.archive.Untaken()), "folder", " of unlisted conversations")
-	return x.archive.RefuseGarbled()
-}
-
 func skipReason(m *slackarchive.Message) Reason {
 	switch {
 	case skippedSubtypes[m.Subtype] != "":

@@ -36,6 +36,10 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 		for _, a := range r.Adaptations {
 			fmt.Fprintln(w, " ", a.Text)
 		}
+		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a slackimport.Adaptation) bool { return a.Kind == "thread" })
+		if r.DryRun && lacksRoots && r.Changes.Export != slackimport.OlderExport {
+			fmt.Fprintln(w, "If you have an export of earlier dates, import that first: replies cannot move to a first message that comes later.")
+		}
 		fmt.Fprintln(w)
 	}
 	r.printAccounts(w)
@@ -120,7 +124,7 @@ func (r importResult) printFiles(w io.Writer) {
 	switch {
 	case f.AtSlack > 0:
 		fmt.Fprintln(w, "  Messages keep only the names of files at Slack, unless you add --download-files. From feature level 8, a later run can add them.")
-	case f.AtSlack+f.Unavailable > 0:
+	case f.Unavailable > 0:
 		fmt.Fprintln(w, "  Messages keep the names of the files that are not imported.")
 	}
 }

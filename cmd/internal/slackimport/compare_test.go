@@ -1,0 +1,45 @@
+package slackimport
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"parley/core/chat"
+)
+
+// pagedCluster answers the first page after the second, and fails at the page that begins with 7.
+type pagedCluster struct {
+	Cluster
+	second chan struct{}
+}
+
+func (c pagedCluster) Read(_ context.Context, _ chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error) {
+	switch ordinals[0] {
+	case 1:
+		<-c.second
+	case 3:
+		defer close(c.second)
+	case 7:
+		return nil, errKilled
+	}
+	return []chat.ImportedMessage{{Ordinal: ordinals[0]}, {Ordinal: ordinals[1]}}, nil
+}
+
+// Pages are read back two at a time, and visited in order until one fails.
+func TestReadBackKeepsTheOrderOfPages(t *testing.T) {
+	r := run{plan: &plan{site: chat.ImportSite{MaxBody: 16 << 20}}, ctx: t.Context(), to: pagedCluster{second: make(chan struct{})}}
+	var got []uint64
+	err := r.readBack(&target{}, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(m *chat.ImportedMessage) { got = append(got, m.Ordinal) })
+	if !errors.Is(err, errKilled) || !slices.Equal(got, []uint64{1, 2, 3, 4, 5, 6}) {
+		t.Errorf("read %v, then %v", got, err)
+	}
+}
+
+// Reading back compares texts, also where the export marks no edit.
+func TestVerifyFindsAnotherText(t *testing.T) {
+	afterTrial(t, team(record(1, "U1", "a")), asAda, func(t *testing.T, c *cluster) {
+		wantAll(t, c.runs((*Export).Verify, team(record(1, "U1", "b")), asAda).Verdict(), "would lose 1 changed message.")
+	})
+}

@@ -1,0 +1,75 @@
+package slackimport
+
+import (
+	"cmp"
+	"fmt"
+
+	"parley/cmd/internal/slackarchive"
+)
+
+// nameUnread names what the export has beside its messages and their files. known has the ids of the files in messages. It gets those
+// that are named here too, so that each counts once.
+func (x *Export) nameUnread(known map[string]bool) error {
+	for _, list := range []struct{ file, one, many string }{
+		{"canvases.json", "canvas", "canvases"}, {"lists.json", "list", "lists"}, {"huddle_transcripts.json", "transcript", "transcripts"},
+	} {
+		n := 0
+		name := func(id slackarchive.String, title string) {
+			if known[string(id)] {
+				return
+			}
+			n, known[string(id)] = n+1, id != ""
+			advice := "save it from Slack"
+			if upload := x.archive.Upload(string(id)); upload != nil {
+				advice += fmt.Sprintf(", or see %q in the export", upload.Name)
+			}
+			x.report.adapt("unread", "the %s %s is not imported: %s", list.one, title, advice)
+		}
+		err := decodeAll(x.archive.List(list.file), func(f *slackarchive.Shared) { name(f.ID, fmt.Sprintf("%q", cmp.Or(f.Title, f.Name, f.ID))) })
+		if err != nil {
+			x.report.adapt("unread", "%s is not imported, and cannot be read: %v", list.file, err)
+			x.unread = append(x.unread, list.file)
+		}
+		for _, c := range x.conversations {
+			c.eachTab(list.one, name)
+		}
+		if n == 1 {
+			x.unread = append(x.unread, "1 "+list.one)
+		} else if n > 1 {
+			x.unread = append(x.unread, fmt.Sprint(n, " ", list.many))
+		}
+	}
+	for _, c := range x.conversations {
+		c.eachTab("folder", func(_ slackarchive.String, title string) { // it may be empty, so it counts as no loss
+			x.report.adapt("unread", "the bookmarks %s are not in the export: save them from Slack", title)
+		})
+	}
+	others := x.archive.Others(known)
+	for _, name := range others {
+		x.report.adapt("unread", "%q is not imported, because no message has it", name)
+	}
+	x.unread = appendCount(x.unread, len(others), "file", " of no message")
+	x.unread = appendCount(x.unread, len(x.archive.Untaken()), "folder", " of unlisted conversations")
+	return x.archive.RefuseGarbled()
+}
+
+// eachTab visits the tabs of one type, which Slack shows above a conversation's messages. It leaves out a canvas that is known to be empty.
+func (c *conversation) eachTab(tabType string, visit func(file slackarchive.String, title string)) {
+	canvas := c.record.Properties.Is.Canvas.Is
+	var own slackarchive.String // a channel's own canvas has a tab too. If tabs have no ids, the first is taken for it
+	if tabType == "canvas" && canvas.File != "" && !bool(canvas.Empty) {
+		own = canvas.File
+		visit(own, "of "+c.title())
+	}
+	for _, tab := range c.record.Properties.Is.Tabs {
+		file, title := tab.Is.Data.Is.File, "in a tab of "+c.title()
+		if string(tab.Is.Type) != tabType || file != "" && file == canvas.File {
+			continue
+		}
+		if tab.Is.Label != "" {
+			title = fmt.Sprintf("in the tab %q of %s", tab.Is.Label, c.title())
+		}
+		visit(cmp.Or(file, own), title)
+		own = ""
+	}
+}
