@@ -162,7 +162,7 @@ func (a *amendment) placeFiles(revised bool) [][]*file {
 	var unpaired []*file
 	for i, m := range a.have {
 		for _, f := range m.Files {
-			own := &file{name: f.Name, size: f.Size, id: f.ID, lost: f.State == chat.FileLost}
+			own := &file{name: f.Name, mediaType: f.Type, size: f.Size, id: f.ID, lost: f.State == chat.FileLost}
 			placed[i], unpaired = append(placed[i], own), append(unpaired, own)
 		}
 	}
@@ -173,7 +173,7 @@ func (a *amendment) placeFiles(revised bool) [][]*file {
 		func(f, _ *file) bool { return f.size == 0 && !f.hasSource() && !f.atSlack },
 	} {
 		for _, f := range wanted {
-			if i := slices.IndexFunc(unpaired, func(own *file) bool { return same(f, own) }); i >= 0 && f.id == 0 {
+			if i := slices.IndexFunc(unpaired, func(own *file) bool { return same(f, own) && !own.isFailedCopyOf(f) }); i >= 0 && f.id == 0 {
 				f.id, f.lost = unpaired[i].id, unpaired[i].lost
 				unpaired = slices.Delete(unpaired, i, i+1)
 			}
@@ -207,7 +207,10 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 			text = m.withUnstoredFiles(text)
 		}
 	}
-	unnamed := slices.ContainsFunc(files, func(f *file) bool { return f.isDue() && lineOf(f) < 0 })
+	unnamed := slices.ContainsFunc(files, func(f *file) bool {
+		namesakes := slices.DeleteFunc(slices.Clone(files), func(g *file) bool { return g.name != f.name })
+		return f.isDue() && strings.Count(m.Body, chat.WithFiles("", f.name)) < len(namesakes)
+	})
 	if m.Basis.Revised || !unnamed && (!newText || m.Edited && textIn(text) == textIn(m.Body)) {
 		return ""
 	}

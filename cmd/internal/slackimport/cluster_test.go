@@ -142,7 +142,7 @@ func (c *cluster) Upload(_ context.Context, key uint64, name string, size int64,
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	upload := chat.Upload{Key: key, Size: size, Sum: sha256.Sum256(data), Name: name}
-	if _, err := c.step(chat.ReserveFile{Upload: upload, LifeNs: 1e12}); err != nil {
+	if _, err := c.step(chat.ReserveFile{Upload: upload, Type: "application/octet-stream", LifeNs: 1e12}); err != nil {
 		return chat.File{}, err
 	}
 	f := c.s.Uploaded(upload).File

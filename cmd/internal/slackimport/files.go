@@ -37,6 +37,8 @@ type file struct {
 	lost    bool // the cluster has lost its bytes
 	earlier bool // an earlier run has sent its message, and nothing tells whether with this file
 	hidden  bool // by the free plan
+
+	needsSize bool // a stored file of another size is not this one: the export has it with the size that Slack tells, or has a page for it
 }
 
 func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
@@ -102,7 +104,14 @@ func externalLink(shared *slackarchive.Shared) string {
 func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 	f.size, f.hidden = shared.Size.Number(), shared.Mode == "hidden_by_limit"
 	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
+	isPage := f.upload != nil && isSavedPage(f.upload, shared)
+	f.needsSize = isPage || f.upload != nil && f.upload.Size == f.size
+	failedCopy := isPage || f.upload != nil && f.upload.Size == 0 && f.size > 0
 	switch {
+	case failedCopy && b.Download != nil && err == nil && atSlack(link):
+		f.upload, f.link = nil, link
+	case isPage:
+		f.failure = savedPage
 	case f.upload != nil:
 		f.size = f.upload.Size
 	case err != nil || link.Host == "":

@@ -20,7 +20,7 @@ func (x *Export) nameUnread(known map[string]bool) error {
 			}
 			n, known[string(id)] = n+1, id != ""
 			advice := "save it from Slack"
-			if upload := x.archive.Upload(string(id)); upload != nil {
+			if upload := x.archive.Upload(string(id)); upload != nil && !isSavedPage(upload, &slackarchive.Shared{}) {
 				advice += fmt.Sprintf(", or see %q in the export", upload.Name)
 			}
 			x.report.adapt("unread", "the %s %s is not imported: %s", list.one, title, advice)
