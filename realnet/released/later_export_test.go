@@ -1,0 +1,80 @@
+package released
+
+import (
+	"os"
+	"syscall"
+	"testing"
+	"testing/fstest"
+
+	"parley/internal/tier"
+	"parley/realnet"
+)
+
+// slackFolder writes an export of ada and bob, with the records of #ops and of their direct conversation. files are the paths of uploads.
+func slackFolder(t *testing.T, ops, direct string, files ...string) string {
+	folder := fstest.MapFS{
+		"users.json":          {Data: []byte(`[{"id":"U1","team_id":"T1","name":"ada"},{"id":"U2","team_id":"T1","name":"bob"}]`)},
+		"channels.json":       {Data: []byte(`[{"id":"C1","name":"ops","members":["U1","U2"]}]`)},
+		"dms.json":            {Data: []byte(`[{"id":"D1","members":["U1","U2"]}]`)},
+		"ops/2023-11-14.json": {Data: []byte("[" + ops + "]")},
+		"D1/2023-11-14.json":  {Data: []byte("[" + direct + "]")},
+	}
+	for _, path := range files {
+		folder[path] = &fstest.MapFile{Data: []byte("some bytes")}
+	}
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, folder))
+	return dir
+}
+
+// 0.3 imports an export, and ada writes and takes back. After the upgrade, a later export continues the same conversations, once.
+// Her device of 0.3 reads them.
+func TestLaterExportContinuesAnImportBy03(t *testing.T) {
+	tier.Nightly(t, "promises")
+	t.Parallel()
+	const same = `{"ts":"1700000002.000100","user":"U1","text":"regret"},
+		{"ts":"1700000003.000100","user":"U2","text":"see","files":[{"id":"F1","name":"plan.txt"}]},
+		{"ts":"1700000004.000100","user":"U2","text":"first reply","thread_ts":"1700000001.000100"},`
+	trial := slackFolder(t, same+`{"ts":"1700000001.000100","user":"U2","text":"rot"}`, `{"ts":"1700000001.000100","user":"U2","text":"hello"}`)
+	later := slackFolder(t, same+`
+		{"ts":"1700000001.000100","user":"U2","text":"root","edited":{"ts":"1700000005.0"},"reactions":[{"name":"tada","users":["U1"]}]},
+		{"ts":"1700000006.000100","user":"U2","text":"second reply","thread_ts":"1700000001.000100"},
+		{"ts":"1700000007.000100","user":"U2","text":"news for <@U1>"}`,
+		`{"ts":"1700000008.000100","user":"U2","text":"hello again"}`, "__uploads/F1/plan.txt")
+
+	old := named("0.3").commands(t)
+	named("0.3").promised(t, programsWork)
+	s := found(t, old, 1, "init", "--auth", "open").serve(old)
+	imports := func(version binaries, want string, args ...string) {
+		t.Helper()
+		sameObjects(t, version.operate(t, append([]string{"import", "slack", "--json", "--data", s.dirs[0]}, args...)...), want)
+	}
+	ada := s.person(old, "ada")
+	ada.parley("signup", "ada")
+	imports(old, `{"imported":5,"files":{"imported":0}}`, trial, "--match", newFile(t, "match.txt", "U1 ada\n"))
+	ada.parley("send", "#ops", "written here")
+	ada.parley("unsend", "#ops", "2")
+	s.end(0, syscall.SIGTERM)
+	s.serve(today)
+	_, err := realnet.UpgradeCluster(t.Context(), s.dirs[0])
+	check(t, err)
+	ada.parley("read")
+
+	const nothing = `"messages":0,"edits":0,"reactions":0,"files":0`
+	imports(today, `{"imported":6,"reasons":{"erased":1},"changes":{"export":"later","messages":3,"edits":1,"reactions":1,"files":1}}`, later)
+	imports(today, `{"changes":{"export":"same_age",`+nothing+`}}`, later)
+	imports(today, `{"changes":{"export":"older",`+nothing+`}}`, trial)
+	imports(today, `{"imported":6,"files":{"imported":1},"verified":true,"lost":[]}`, later, "--verify")
+	sameObjects(t, ada.parley("read", "--json"), "")
+	sameObjects(t, ada.parley("history", "bob", "--json"), `{"seq":1,"body":"hello"} {"seq":2,"body":"hello again"}`)
+	sameObjects(t, ada.parley("history", "#ops", "--json"), `
+		{"seq":1,"body":"root","edited":true,"replies":2,"reactions":[{"emoji":"🎉"}]}
+		{"seq":2,"unsent":true}
+		{"seq":3,"files":[{"name":"plan.txt","size":10}]}
+		{"seq":4,"body":"first reply","thread":1}
+		{"seq":5,"body":"written here"}
+		{"seq":6,"body":"second reply","thread":1}
+		{"seq":7,"body":"news for @ada"}`)
+	s.end(0, syscall.SIGTERM)
+	contains(t, today.operate(t, "verify", "--deep", "--data", s.dirs[0]), "an empty cluster") // from which it has replayed the log
+}
