@@ -162,9 +162,12 @@ func newFile(kind string, plain []byte) *file {
 
 func (f *file) isText() bool { return f.kind != "image/png" }
 
+// pagePaths are those at which index.html is served. page/worker.js has them too.
+var pagePaths = []string{"/", "/join", "/reset", "/rescue", "/signin", "/approve"}
+
 func serveFile(w http.ResponseWriter, r *http.Request) {
 	at := r.URL.Path
-	if at == "/" || at == "/join" || at == "/reset" { // page/worker.js has these paths too
+	if slices.Contains(pagePaths, at) {
 		at = "/index.html"
 	}
 	switch f := files()[at]; {

@@ -55,7 +55,7 @@ func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.R
 
 // opensDevice says whether a call is the first command of a new device.
 func opensDevice(c *wire.Call) bool {
-	return c.GetSignup() != nil || c.GetLogin() != nil || c.GetUseReset() != nil
+	return c.GetSignup() != nil || c.GetLogin() != nil || c.GetUseReset() != nil || c.GetSignIn() != nil
 }
 
 func prepareCall(c *wire.Call, d *device) error {

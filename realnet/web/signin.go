@@ -26,7 +26,7 @@ func (d *device) secret() []byte { return d[wire.IDLen:] }
 
 const (
 	cookieLife   = 90 * 24 * time.Hour // as long as an idle device lasts; each visit renews it
-	maxSignIn    = 16 << 10            // bytes of a request
+	maxSignIn    = 32 << 10            // bytes of a request
 	decideWithin = 30 * time.Second
 )
 
@@ -109,7 +109,7 @@ func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, answer)
 }
 
-// signIn takes a Signup, a Login or a UseReset, and makes it the first command of a new device.
+// signIn takes a Signup, a Login, a UseReset or a SignIn, and makes it the first command of a new device.
 func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	var d device
 	rand.Read(d[:]) // never fails
@@ -124,14 +124,14 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
 		answer["device"] = hex.EncodeToString(d.id())
 		h.setCookie(w, r, &d)
-		if call.GetUseReset() != nil {
+		if call.GetUseReset() != nil || call.GetSignIn() != nil {
 			h.logOut(r, h.deviceOf(r))
 		}
 	}
 	writeJSON(w, statusOf(reply), answer)
 }
 
-// logOut ends the device whose cookie a reset link replaces. It may be another account's, whose open tabs would
+// logOut ends the device whose cookie a link or a return from the provider replaces. It may be another account's, whose open tabs would
 // stay signed in. If this fails, its owner can still end it from the list of devices.
 func (h *handler) logOut(r *http.Request, d *device) {
 	if d == nil {
@@ -151,9 +151,9 @@ func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
 	}
 	call := &wire.Call{}
 	if protojson.Unmarshal(text, call) != nil || !opensDevice(call) {
-		return nil, errors.New("want a signup or a login, or the use of a reset link, as JSON")
+		return nil, errors.New("want a signup or a login, or the use of a reset link, or a signIn, as JSON")
 	}
-	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), What: call.GetWhat()}
+	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), Way: call.GetWay(), Proof: call.GetProof(), What: call.GetWhat()}
 	_, _, err = wire.DecodeCall(call)
 	return call, err
 }

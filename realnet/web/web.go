@@ -212,6 +212,7 @@ type handler struct {
 	// Each has room for one, so that this work takes one processor at most, and the memory of one request.
 	matching   chan struct{} // for the matches of a search
 	converting chan struct{} // for large payloads of webhooks
+	drawing    chan struct{} // for QR codes
 }
 
 func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
@@ -219,7 +220,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
-	h.page, h.matching, h.converting = page, make(chan struct{}, 1), make(chan struct{}, 1)
+	h.page, h.matching, h.converting, h.drawing = page, make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+manifestPath, h.manifest)
 	h.routes.HandleFunc("GET "+readyPath, h.ready)
@@ -229,6 +230,9 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET /api/session", h.session)
 	h.routes.HandleFunc("POST /api/session", h.ownPageOnly(h.signIn))
 	h.routes.HandleFunc("DELETE /api/session", h.ownPageOnly(h.forgetDevice))
+	h.routes.HandleFunc("POST /api/provider", h.ownPageOnly(h.providerAddress))
+	h.routes.HandleFunc("POST /api/challenge", h.ownPageOnly(h.passkeyChallenge))
+	h.routes.HandleFunc("POST /api/authenticator", h.ownPageOnly(h.authenticatorSeed))
 	h.routes.HandleFunc("GET /api/socket", h.ownPageOnly(h.socket))
 	h.routes.HandleFunc("POST /api/filters", h.ownPageOnly(h.filters))
 	h.routes.HandleFunc("POST /api/matches", h.ownPageOnly(h.matches))

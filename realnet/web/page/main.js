@@ -11,9 +11,9 @@ import { allowSeveralDevices, showAccount } from './chat/account.js';
 import { loadConversations } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
 import { listenForKeys } from './chat/keys.js';
-import { erasing, prefetch, showOnDemand, showSearch } from './chat/on_demand.js';
+import { erasing, prefetch, showOnDemand, showSearch, signingIn } from './chat/on_demand.js';
 import './chat/pending.js';
-import { avatarOf, directory, nameOf, showFromDirectory } from './chat/people.js';
+import { avatarOf, nameOf, showFromDirectory } from './chat/people.js';
 import './chat/persist.js';
 import { goTo } from './chat/places.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
@@ -21,7 +21,10 @@ import { adminSection, closeAdministration, panes, route } from './chat/routes.j
 import { signIn } from './chat/signin.js';
 import { recount } from './chat/waiting.js';
 
+const SIGN_IN_PATHS = ['/approve', '/rescue', '/reset', '/signin'];
+
 let bannerTimer = 0;
+let reminded = false; // the account has lacked a way to sign in that the team requires
 
 function banner(text = '') {
   clearTimeout(bannerTimer);
@@ -45,16 +48,17 @@ async function awaitSession() {
       await sleep(2000);
       continue;
     }
-    const reset = location.pathname === '/reset' && await directory().catch((/** @type {Error} */ error) => banner(error.message));
-    if (reset === undefined) {
+    const ways = SIGN_IN_PATHS.includes(location.pathname) && await signingIn().catch((/** @type {Error} */ error) => banner(error.message));
+    if (ways === undefined) {
       await sleep(2000);
       continue;
     }
     banner();
     document.getElementById('loading')?.remove();
-    if (reset) await new Promise(() => reset.resetPassword(session.code ? '' : session.identity.name)); // it ends by loading the page anew
+    if (ways && await ways.openPath(session)) continue;
     if (!session.code) return session;
-    await signIn(session.code === 'E_FENCED' || session.why ? whyEnded(session.code, session.why) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.' : '');
+    await signIn(session.code === 'E_FENCED' || session.why ? whyEnded(session.code, session.why) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.'
+      : ways ? 'Sign in to approve your terminal.' : '');
     signedIn = true;
   }
 }
@@ -64,12 +68,14 @@ function renderAccount() {
   fill($('account'), avatarOf(state.me.name, true), el('span.name', nameOf(state.me.name)), el('small', 'Settings'));
   $('add-room').hidden = Boolean(state.me.guest);
   $('invite').hidden = $('administration').hidden = !state.me.admin;
+  reminded ||= state.me.mustEnrol || state.me.mustLink;
+  if (reminded) signingIn().then((loaded) => loaded.remind(), () => {}); // the next connection tries again
 }
 
-// checkRole is for a role that was changed while the page was open. No event tells of that.
+// checkRole is for a role or a way to sign in that was changed while the page was open. No event tells of that.
 async function checkRole() {
   const { identity } = await call({ whoami: {} });
-  if (!identity || (identity.admin === state.me.admin && identity.guest === state.me.guest)) return;
+  if (!identity || /** @type {const} */ (['admin', 'guest', 'linked', 'mustEnrol', 'mustLink']).every((key) => identity[key] === state.me[key])) return;
   state.me = identity;
   renderAccount();
   recount();

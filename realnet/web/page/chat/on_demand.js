@@ -46,6 +46,7 @@ export const finding = loader('find', () => import('../parts/find/find.js'));
 export const listing = loader('lists', () => import('../parts/lists/lists.js'));
 export const notifying = loader('notifications', () => import('../parts/notifications/notifications.js'));
 export const picking = loader('picker', () => import('../parts/picker/picker.js'));
+export const signingIn = loader('signin', () => import('../parts/signin/signin.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
 const writing = loader('writing', () => import('../parts/writing/writing.js'));

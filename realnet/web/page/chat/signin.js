@@ -1,15 +1,28 @@
-// Signing up and signing in.
+// Signing up and signing in with a password. The other ways are in parts/signin.
 
 /** @import { Child, Values } from '../lib/dom.js' */
-import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from '../lib/dom.js';
+import { $, button, checkbox, el, errorLine, field, fill, form, showError, textFields } from '../lib/dom.js';
 import { state, teamName } from '../lib/state.js';
 import { request } from '../net/connection.js';
-import { Refusal, explain } from '../net/refusals.js';
+import { Refusal } from '../net/refusals.js';
 import { clearNotifications } from './installed.js';
 import { inviteCode } from './invite.js';
-import { directory } from './people.js';
+import { signingIn } from './on_demand.js';
 import { isAccountName, propose, signupNames } from './people_signup.js';
 import { dateAndTime } from './text.js';
+
+/**
+ * @typedef {object} Flow what surrounds a sign-in, however many cards it takes
+ * @property {() => unknown} back shows the first card
+ * @property {(reply: Received.Reply, call: Sent.Call) => unknown} done
+ * @property {(error: Refusal, call: Sent.Call) => unknown} [refused] is called in place of throwing
+ * @property {() => Promise<unknown>} [again] gets a new proof, where a refusal has spent the last
+ * @property {boolean} [inDoubt] an attempt got no answer, and may have been applied. openDevice sets it
+ */
+
+// In localStorage: when this device last gave more than a plain password, or confirmed its owner. Empty: never.
+export const PROVED = 'proved';
+const NEEDS_MORE = ['E_CODE_NEEDED', 'E_FACTOR_NEEDED', 'E_COMPANY_SIGN_IN', 'E_LINK_NEEDED'];
 
 // deviceLabel is what the account's other devices are told of this one.
 export function deviceLabel() {
@@ -46,7 +59,7 @@ export function showCard(title, text, ...content) {
   $('signin').hidden = false;
   document.title = 'Parley';
   fill($('signin'), el('div.card', el('img', { src: '/icon.svg', alt: '', width: 40, height: 40 }), el('h1', title), el('p.hint', text), errorLine(), content));
-  (textFields($('signin')).find((input) => !input.value) ?? $('signin').querySelector('button'))?.focus();
+  (textFields($('signin')).find((input) => !input.value) ?? /** @type {HTMLElement | null} */ ($('signin').querySelector('button, a')))?.focus();
 }
 
 /** renderUnsent shows the texts only on request, as somebody else may be at the screen by now. An account that has ended cannot come back for them. @param {Line[]} unsent */
@@ -54,6 +67,52 @@ function renderUnsent(unsent) {
   const texts = el('div', { role: 'status' });
   return [el('p.hint', 'Not all of your messages were sent. When you are back, you can send them again or discard them. ',
     button('Show them', () => fill(texts, unsent.map((line) => el('blockquote', line.text))), '.link')), texts];
+}
+
+/** askToTakeOver is for an account that has no room for this device. @param {Received.Reply} reply @param {() => unknown} takeOver @param {() => unknown} back */
+function askToTakeOver({ code, result }, takeOver, back) {
+  const other = code === 'E_LOGGED_IN_ELSEWHERE' && result;
+  showCard(other ? 'You are signed in elsewhere' : 'You have too many devices', other
+    ? ['This cluster allows one device at a time. Signing in here ends your session on ', el('bdi', other.label || 'another device'), `, open since ${dateAndTime(other.since)}.`]
+    : 'A browser counts until it signs out, even a private window that was closed. Signing in here signs out the device that was idle longest.',
+  form(other && checkbox('Allow several devices from now on (needs an administrator)', 'several'), 'Sign in here', ({ several = '' }) => {
+    sessionStorage.setItem('several', several);
+    return takeOver();
+  }),
+  el('p.hint', button('Back', back, '.link')));
+}
+
+/**
+ * openDevice makes one attempt to sign in, by any way. It ends the flow, shows its next card, or throws.
+ * @param {Sent.Call} call @param {Flow} flow @returns {Promise<unknown>}
+ */
+export async function openDevice(call, flow) {
+  const { inDoubt } = flow;
+  flow.inDoubt = true;
+  const reply = await request('POST', '/api/session', call);
+  flow.inDoubt = inDoubt || reply.repeated || reply.class === 'CLASS_UNKNOWN';
+  const { code } = reply;
+  if (!code) {
+    localStorage.setItem('name', (call.login ?? call.signup ?? call.useReset)?.name ?? reply.result?.label ?? '');
+    localStorage.setItem(PROVED, call.way ? `${Date.now()}` : '');
+    return flow.done(reply, call);
+  }
+  const who = call.login ?? call.signIn;
+  if (who && !who.takeover && (code === 'E_LOGGED_IN_ELSEWHERE' || code === 'E_TOO_MANY_DEVICES')) {
+    const card = $('signin').firstChild;
+    return askToTakeOver(reply, () => {
+      who.takeover = true;
+      return flow.again?.() ?? openDevice(call, flow).catch((error) => {
+        if (error.field === 'code') textFields(fill($('signin'), card))[0].select(); // it has expired meanwhile
+        throw error;
+      });
+    }, flow.back);
+  }
+  if (NEEDS_MORE.includes(code) && !call.signIn) return (await signingIn()).showStep(code, call, flow);
+  if (code === 'E_SHORT_PASSWORD') await refreshPolicy();
+  const error = new Refusal(code, reply);
+  if (flow.inDoubt && call.signup) throw new Error(`${error.message} The account may have been made: try to sign in later.`);
+  return flow.refused?.(error, call) ?? Promise.reject(error);
 }
 
 /**
@@ -74,20 +133,15 @@ export function signIn(why = '', unsent = []) {
   const passwordField = (isNew) => !policy.openAuth
     && (isNew ? newPasswordField('password', '', 'Password') : field('Password', 'password', { type: 'password', autocomplete: 'current-password' }));
 
-  /** @param {'signup' | 'login'} kind @param {Values} values @param {Sent.Signup & Sent.Login} [more] */
-  async function submit(kind, { name, password }, more) {
-    /** @type {Sent.Signup & Sent.Login} */
+  /** @param {'signup' | 'login'} kind @param {Values} values @param {Sent.Signup} [more] */
+  function submit(kind, { name, password }, more) {
     const who = { name: name.trim(), label: deviceLabel(), ...more };
-    const reply = await request('POST', '/api/session', kind === 'signup' ? { signup: who, password } : { login: who, password });
-    if (reply.code === 'E_LOGGED_IN_ELSEWHERE' && reply.result) return showTakeover({ name, password }, reply.result);
-    if (reply.code === 'E_TOO_MANY_DEVICES' && !who.takeover) return showTooManyDevices({ name, password });
-    const inDoubt = reply.class === 'CLASS_UNKNOWN' || (reply.repeated && reply.code);
-    if (inDoubt && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
-    if (reply.code === 'E_SHORT_PASSWORD') await refreshPolicy();
-    if (reply.code) throw new Refusal(reply.code, reply);
-    localStorage.setItem('name', name.trim());
-    resolve();
+    return openDevice(kind === 'signup' ? { signup: who, password } : { login: who, password }, { back: () => showFirst(kind === 'signup'), done: resolve });
   }
+
+  const passkeyButton = () => policy.passkeys
+    && button('Sign in with a passkey', async () => (await signingIn()).signInWithPasskey({ back: () => showFirst(false), done: resolve }));
+  const backToChoice = () => state.hello.policy.providerPage && el('p.hint', button('Back', () => showFirst(Boolean(invite)), '.link'));
 
   function showSignup() {
     const cutOff = Boolean(invite) && !inviteCode(invite);
@@ -96,7 +150,7 @@ export function signIn(why = '', unsent = []) {
       field('Invite', 'code', {}, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
     showCard('Create your account', invite ? `You are invited to ${team}.` : `Join ${team}.`,
       form(all, 'Create account', ({ code = invite, password }) => names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {}))),
-      el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')));
+      el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')), backToChoice());
   }
 
   /** @param {Values} values */
@@ -107,31 +161,24 @@ export function signIn(why = '', unsent = []) {
 
   function showLogin() {
     const fields = [field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }), passwordField(false)];
-    showCard('Sign in', why || `Welcome back to ${teamName()}.`, form(fields, 'Sign in', logIn),
-      !policy.openAuth && el('p.hint', button('Forgot your password?', async () => (await directory()).showForgotten(showLogin), '.link')),
+    showCard('Sign in', why || `Welcome back to ${teamName()}.`, form(fields, 'Sign in', logIn), passkeyButton(),
+      !policy.openAuth && el('p.hint', button('Forgot your password?', async () => (await signingIn()).showForgotten(showLogin), '.link')),
       unsent.length > 0 && renderUnsent(unsent),
-      !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));
+      !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')), backToChoice());
   }
 
-  /** @param {Values} values @param {Received.Result} other */
-  function showTakeover(values, { label, since }) {
-    const offer = checkbox('Allow several devices from now on (needs an administrator)', 'several');
-    showCard('You are signed in elsewhere',
-      ['This cluster allows one device at a time. Signing in here ends your session on ', el('bdi', label || 'another device'), `, open since ${dateAndTime(since)}.`],
-      form(offer, 'Sign in here', ({ several = '' }) => {
-        sessionStorage.setItem('several', several);
-        return submit('login', values, { takeover: true });
-      }),
-      el('p.hint', button('Back', showLogin, '.link')));
+  /** @param {boolean} isNew */
+  function showFirst(isNew) {
+    const usePassword = isNew ? showSignup : showLogin;
+    if (!state.hello.policy.providerPage) return usePassword();
+    return signingIn().then((loaded) => loaded.showChoice('Sign in', why || `${invite ? 'You are invited' : 'Welcome'} to ${team}.`,
+      () => ({ signIn: { label: deviceLabel(), code: invite && wholeCode(invite) } }), usePassword, !invite && passkeyButton(), unsent.length > 0 && renderUnsent(unsent)), (error) => {
+      usePassword();
+      showError(error);
+    });
   }
 
-  /** @param {Values} values */
-  function showTooManyDevices(values) {
-    showCard('You have too many devices', 'A browser counts until it signs out, even a private window that was closed. Signing in here signs out the device that was idle longest.',
-      form([], 'Sign in here', () => submit('login', values, { takeover: true })), el('p.hint', button('Back', showLogin, '.link')));
-  }
-
-  if (policy.closedRegistration || (!invite && (why || lastName || policy.inviteOnly))) showLogin();
-  else showSignup();
+  if (policy.passkeys) signingIn().catch(() => {}); // Safari shows passkeys only soon after a click
+  showFirst(!policy.closedRegistration && Boolean(invite || !(why || lastName || policy.inviteOnly || policy.providerPage)));
   return promise;
 }

@@ -25,6 +25,7 @@ export { request } from './servers.js';
  * @property {'listing'} listConversations
  * @property {'devices'} listDevices
  * @property {'erased'} listErased
+ * @property {'factors'} listFactors
  * @property {'hooks'} listHooks
  * @property {'belongings'} listBelongings
  * @property {'invites'} listInvites

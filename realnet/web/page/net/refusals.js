@@ -122,7 +122,7 @@ export const addRefusals = (texts) => Object.assign(TEXTS, texts);
  * FIELDS names the field of a form that a refusal is about.
  * @type {Record<string, string | undefined>}
  */
-const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_NOT_CONFIRMED: 'name', E_BAD_PASSWORD: 'password' };
+const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_NOT_CONFIRMED: 'name', E_BAD_PASSWORD: 'password', E_BAD_CODE: 'code', E_CODE_USED: 'code' };
 /** @type {Record<string, string | undefined>} the same by the limit */
 const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 'status' };
 

@@ -11,7 +11,7 @@ const OPEN_MS = 15000;
 const reloadOffer = el('div.absent.storage', { role: 'alert' }, el('p', 'This browser’s storage does not work, so nothing can be sent. Your draft is kept.'),
   button('Reload', () => location.reload()));
 const tabs = new BroadcastChannel('outbox');
-/** @typedef {Pick<Sent.Call, 'password' | 'newPassword'>} Passwords */
+/** @typedef {Pick<Sent.Call, 'password' | 'newPassword' | 'way' | 'proof'>} Passwords and other proofs, which are never stored */
 /** @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>} this tab's commands, by line */
 const waiting = new Map();
 /** @type {Promise<IDBDatabase> | null} */

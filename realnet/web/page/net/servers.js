@@ -23,6 +23,9 @@ import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, st
  * @property {{GET: import('../parts/admin/cluster.js').Cluster | Received.Reply}} cluster
  * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters
  * @property {{POST: {matches?: [number, number][][]}}} matches
+ * @property {{POST: {address: string, code?: string, why?: string}}} provider
+ * @property {{POST: {challenge: Base64, code?: string, why?: string}}} challenge
+ * @property {{POST: {seed: string, uri: string, qr: boolean[][], code?: string, why?: string}}} authenticator
  */
 
 export const NO_ANSWER = 'The server does not answer.';
@@ -238,7 +241,9 @@ async function exchangeTwice(method, path, body) {
 /**
  * request is for the few things that are HTTP. Refusals are answers, too.
  * @template {keyof Routes} R @template {keyof Routes[R] & string} M
- * @param {M} method @param {`/api/${R}`} path @param {Sent.Call | {words: string, texts?: string[], now?: number}} [body] @returns {Promise<Routes[R][M]>}
+ * @param {M} method @param {`/api/${R}`} path
+ * @param {Sent.Call | {words: string, texts?: string[], now?: number} | {state: string, challenge: string, fresh: boolean} | {name: string}} [body]
+ * @returns {Promise<Routes[R][M]>}
  */
 export async function request(method, path, body) {
   /** @type {Record<string, (body?: object) => Promise<object>>} */

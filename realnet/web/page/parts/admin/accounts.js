@@ -8,6 +8,7 @@ import { askNow } from '../../net/connection.js';
 import { Refusal, needsUpgrade } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame, grant } from '../../chat/namesake.js';
+import { signingIn } from '../../chat/on_demand.js';
 import { askAbout, authorOf, avatarOf, directory, personOf, showFromDirectory } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { listDevices } from './devices.js';
@@ -16,6 +17,9 @@ import { drawCode, nanoseconds, row, searchList, showLink, tag } from './element
 import { offboard } from './offboard.js';
 
 /** @typedef {Received.Account} Account */
+
+/** @type {Awaited<ReturnType<typeof signingIn>> | undefined} */
+let ways;
 
 const RESET_HOURS = 24;
 const INVITE_DAYS = 30; // chat.MaxClaimLifeNs
@@ -27,10 +31,10 @@ const roleOf = (a) => (a.admin ? 'Administrator' : a.guest ? 'Guest' : 'Member')
 const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
 
 /** @param {Account} a */
-const stateOf = (a) => (a.suspended ? tag('Suspended', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
+const stateOf = (a) => (a.suspended ? tag('Suspended', true) : a.removed ? tag('Removed', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
 
 /** @param {Account & {shown: string}} a shown: its display name */
-const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online',
+const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), ways?.waysOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online',
   a.fileBytes && `${size(a.fileBytes)} of files`, a.tokenHolder && `token given to ${a.tokenHolder}`].filter(Boolean).join(' · ');
 
 /** @returns {Section} */
@@ -38,15 +42,17 @@ export function accountsSection() {
   const { content, update } = searchList({
     label: 'Find by name, role or state',
     async page(/** @type {string | undefined} */ from) {
+      ways = await signingIn();
       const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
       return { items: accounts.map((a) => ({ ...a, shown: personOf(a.name)?.displayName ?? '' })), next };
     },
-    words: (a) => [`${a.name} ${a.shown}`, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : '', a.bot ? 'bot' : '', isUnclaimed(a) ? 'unclaimed' : ''],
+    words: (a) => [`${a.name} ${a.shown}`, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : '', a.bot ? 'bot' : '', isUnclaimed(a) ? 'unclaimed' : '',
+      ...ways?.wordsOf(a) ?? []],
     summary(all) {
       const [admins, guests, suspended] = [all.filter((a) => a.admin).length, all.filter((a) => a.guest).length, all.filter((a) => a.suspended).length];
       const [bots, unclaimed] = [all.filter((a) => a.bot).length, all.filter(isUnclaimed).length];
       return [count(all.length, 'account'), admins && count(admins, 'administrator'), guests && count(guests, 'guest'), bots && count(bots, 'bot'),
-        unclaimed && `${unclaimed} unclaimed`, suspended && `${suspended} suspended`].filter(Boolean).join(' · ');
+        unclaimed && `${unclaimed} unclaimed`, suspended && `${suspended} suspended`, ways?.countWays(all)].filter(Boolean).join(' · ');
     },
     render: (a) => row(`account-${a.uid}`, () => showAccount(a.name, a.uid),
       { before: avatarOf(a.name), title: authorOf(a.name, a.bot), text: describe(a), after: stateOf(a) || (a.uid === state.me.uid && tag('You')) }),
@@ -86,6 +92,7 @@ export async function manageAccount(name, uid) {
   if (!a) return [el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'), renderActions(name, uid, null)];
   return [
     el('p.tags', a.bot && [tag('Bot'), ' '], tag(roleOf(a)), ' ', stateOf(a) || tag('Active')),
+    (await signingIn()).renderWays(a, () => offboard(name, uid), () => offerReset(name, uid)),
     isUnclaimed(a) && [el('p.hint', `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`),
       el('div.buttons', button('Create a personal invite', () => createLink(name, uid, true), '.primary'))],
     a.hasToken && el('p.hint', a.tokenHolder ? `Its token was given to ${a.tokenHolder}.` : 'It is not known who got its token.'),
@@ -144,7 +151,7 @@ function renderActions(name, uid, a) {
     !a?.suspended && restrict('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
     (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
     hasLevel8() && button('Offboard', () => offboard(name, uid)),
-    !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && button('Reset password', () => offerReset(name, uid)),
+    !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && !a?.linked && button('Reset password', () => offerReset(name, uid)),
     hasErasure() && button('Erase account', () => eraseAccount(name, uid)));
 }
 

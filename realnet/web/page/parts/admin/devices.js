@@ -28,7 +28,7 @@ export async function listDevices(name, uid, showAgain) {
   const whose = isOwn ? {} : { name };
   const { devices } = (await askNow({ listDevices: whose })).devices;
   /** @param {import('../../lib/dom.js').Child} what @param {Sent.EndDevices} which */
-  const end = (what, which) => () => confirm('Sign out?', ['This signs out ', what, '. Whoever knows the password can sign in again.'], 'Sign out', async () => {
+  const end = (what, which) => () => confirm('Sign out?', ['This signs out ', what, '. Whoever can sign in to the account can come back.'], 'Sign out', async () => {
     const isShown = thisDialog();
     if (!isOwn) await checkSame(name, uid);
     await runNow({ endDevices: { ...whose, ...which } });

@@ -18,6 +18,10 @@ const WORDS = {
   },
   'Signing up and in': {
     'registration': ['Who can sign up', 'Whether new people can create an account, and need an invite for it.'],
+    'company-sign-in': ['Company sign-in', 'If it is required, only guests and bots sign in with a password. Who has not linked their account needs a reset link once they are signed out.'],
+    'second-factor': ['Second factor', 'If it is required, people with only a password add a passkey or an app when they sign in.'],
+    'session-max': ['Longest session', 'How long a device stays signed in, such as 12h or 30d. With off, only company accounts have a limit: 30 days.'],
+    'session-idle': ['Idle sessions', 'How long a device that is not in use stays signed in, such as 12h or 30d. With off it is 90 days.'],
     'login-policy': ['Devices at a time', 'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.'],
     'contact': ['Whom to ask', 'Shown under “Forgot your password?”, also to strangers.'],
     'min-password': ['Shortest password', 'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.'],
@@ -78,6 +82,7 @@ const CHOICES = {
   'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
   'auth=password': 'Needed', 'auth=open': 'None', 'hide-names=on': 'On', 'hide-names=off': 'Off',
   'take-back=day': 'For a day', 'take-back=always': 'At any age', 'edit=day': 'For a day', 'edit=always': 'At any age',
+  'company-sign-in=optional': 'Optional', 'company-sign-in=required': 'Required', 'second-factor=optional': 'Optional', 'second-factor=required': 'Required',
   'push=on': 'On', 'push=off': 'Off',
 };
 
@@ -136,6 +141,8 @@ function showSetting(s) {
     const typed = values.value.trim();
     const value = s.range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed; // as the page writes numbers
     await runNow({ set: { name: s.name, value } }).catch((error) => {
+      if (error.code === 'E_NO_PROVIDER') throw new Error('An operator must run parleyd sso set first.');
+      if (error.code === 'E_LINK_NEEDED') throw new Error('Link your own account first, under Settings and Signing in.');
       const wanted = s.range ? `The value must be a whole number from ${s.range}` : `Allowed: ${s.allowed}`;
       throw error.code === 'E_BAD_SETTING' ? Object.assign(new Error(`Nothing was changed. ${wanted}.`), { field: 'value' }) : error;
     });

@@ -2,31 +2,43 @@
 
 import { button, checkbox, confirm, dialog, el, field, formDialog, load, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
+import { forgetDrafts, hasErasure, hasLevel8, knowsLevel7, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
-import { notifying, showHelp, showOnDemand } from '../../chat/on_demand.js';
+import { notifying, showHelp, showOnDemand, signingIn } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
-import { newPasswordField } from '../../chat/signin.js';
+import { PROVED, newPasswordField } from '../../chat/signin.js';
 import { renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
 import { endedInvites } from './consequences.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
 
-const passwordField = () => field('Your password', 'password', { type: 'password', autocomplete: 'current-password' });
+/**
+ * askForProof prepares a command that only the account's owner may give. Who signs in with a plain password types it into the form.
+ * @param {import('../signin/provider.js').Task} [task] @returns {Promise<{field: import('../../lib/dom.js').Child, run: typeof runNow}>}
+ */
+async function askForProof(task) {
+  if (!state.me.linked && !state.me.noPassword && !localStorage.getItem(PROVED)) {
+    return { field: !state.hello.policy.openAuth && field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }), run: runNow };
+  }
+  const { needFreshProof, runFresh } = await signingIn();
+  await needFreshProof(task);
+  return { field: null, run: (command, passwords) => runFresh(command, { ...passwords, way: 'WAY_FRESH_PROOF' }, task) };
+}
 
 export function showAccount() {
   const { openAuth, multiLogin } = state.hello.policy;
-  const { name, admin, guest, bot } = state.me;
+  const { name, admin, guest, bot, linked } = state.me;
   dialog(labelOf(name),
     el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `, el('bdi', state.me.label)),
     el('ul.rows.menu-rows',
       knowsLevel7() && entry('Edit profile', 'Your name, photo and status', editProfile),
-      entry('Notifications', 'This device, pauses and quiet hours', showNotifications),
+      entry('Notifications', 'This device, pauses and quiet hours', () => showPart('Notifications', notifying, (loaded) => loaded.showNotifications())),
       entry('Devices', 'Where you are signed in', () => showOnDemand('Your devices', 'showDevices')),
       !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
-      !openAuth && !bot && entry('Change password', '', changePassword),
+      !openAuth && !bot && hasLevel8() && entry('Signing in', linked ? 'Your company account, and terminals' : 'Passkeys and codes', () => showPart('Signing in', signingIn, (loaded) => loaded.showWays())),
+      !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
       entry('Help', 'Keys and formatting', showHelp)),
     el('div.buttons.leaving', button('Sign out', signOut, '.quiet'), button('Delete account', deleteAccount, '.quiet'), el('small.meaning', 'Signing out deletes your drafts in this browser.')));
@@ -51,13 +63,14 @@ export async function allowSeveralDevices() {
   if (stillShown()) dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
 }
 
-function showNotifications() {
+/** @template T @param {string} title @param {() => Promise<T>} loader @param {(loaded: T) => unknown} show */
+function showPart(title, loader, show) {
   const part = el('div');
-  dialog('Notifications', part);
+  dialog(title, part);
   const isShown = thisDialog();
   load(part, async () => {
-    const loaded = await notifying();
-    if (isShown()) loaded.showNotifications();
+    const loaded = await loader();
+    if (isShown()) show(loaded);
     return null;
   });
 }
@@ -68,15 +81,17 @@ async function showBlocked() {
     el('ul.rows', names.map((name) => el('li', el('a', { href: `#/to/${name}` }, avatarOf(name), el('span.name', nameOf(name, true)))))));
 }
 
-function changePassword() {
-  const fields = [passwordField(), newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others'), endedInvites(state.me.name)];
+async function changePassword() {
+  const proof = await askForProof();
+  const fields = [proof.field, newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others'), endedInvites(state.me.name)];
   formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
-    await runNow({ passwd: { closeOthers: Boolean(others) } }, passwords);
+    await proof.run({ passwd: { closeOthers: Boolean(others) } }, passwords);
     toast('Your password is changed.');
   });
 }
 
-async function deleteAccount() {
+export async function deleteAccount() {
+  const proof = await askForProof({ name: 'delete' });
   dialog('Delete your account?', el('p.hint', 'Asking the server…'));
   const isShown = thisDialog();
   const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');
@@ -84,10 +99,9 @@ async function deleteAccount() {
   const choice = hasErasure() && el('fieldset', el('legend', 'What you wrote'),
     checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }), checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
     el('small.meaning', 'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.'));
-  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), consequences, choice,
-    !state.hello.policy.openAuth && passwordField()];
+  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), consequences, choice, proof.field];
   formDialog('Delete your account?', fields, 'Delete account',
-    ({ fate, ...passwords }) => leave(runNow(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords)), '.danger');
+    ({ fate, ...passwords }) => leave(proof.run(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords)), '.danger');
 }
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.

@@ -1,11 +1,10 @@
 // The dialogs about people, programs, rooms and one's own account. chat/people.js loads this folder.
 
-export { allowSeveralDevices, showAccount } from './account.js';
+export { allowSeveralDevices, deleteAccount, showAccount } from './account.js';
 export { renderConsequences, tryBelongings } from './belongings.js';
 export { showCard } from './card.js';
 export { chooseRecipients, showDirectory } from './choosing.js';
 export { cleanRooms } from './cleanup.js';
 export { createBot, renderHook, renderTokenActions } from './programs.js';
-export { resetPassword, showForgotten } from './reset.js';
 export { renderErasure } from './room_settings.js';
 export { browseRooms, createRoom, hasOwner, renderRoom, showDetails } from './rooms.js';

@@ -1,0 +1,60 @@
+// What the cards and dialogs of this folder are built from.
+
+/** @import { Child } from '../../lib/dom.js' */
+import { base64 } from '../../lib/bytes.js';
+import { button, dialog, el, field, fill } from '../../lib/dom.js';
+
+/** @typedef {(title: string, text: Child, ...content: Child[]) => void} Screen showCard before a sign-in, showDialog after it */
+/** @typedef {Required<Pick<Sent.Call, 'way' | 'proof'>>} Proof */
+
+/** @type {Screen} */
+export const showDialog = (title, text, ...content) => dialog(title, el('p', text), content);
+
+/** @param {string} label @param {() => unknown} action */
+export const textButton = (label, action) => el('p.hint', button(label, action, '.link'));
+
+/** @param {string} text */
+export function copyButton(text) {
+  const node = button('Copy', () => navigator.clipboard.writeText(text).then(() => fill(node, 'Copied'), () => {
+    throw new Error('The browser does not let the page copy it. Select the text, and copy it yourself.');
+  }));
+  return node;
+}
+
+/** @param {number} length */
+export const randomBytes = (length) => crypto.getRandomValues(new Uint8Array(length));
+
+/** @param {ArrayBuffer | Uint8Array} bytes */
+export const base64url = (bytes) => base64(new Uint8Array(bytes)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+
+/** @param {string} text @param {string} separator */
+export const inFours = (text, separator) => text.replace(/.{4}(?=.)/g, `$&${separator}`);
+
+// randomCode has 80 bits, as XXXX-XXXX-XXXX-XXXX in base32.
+export const randomCode = () => inFours(Array.from(randomBytes(16), (b) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'[b % 32]).join(''), '-');
+
+/** plainCode leaves the letters and digits of what was typed or pasted. @param {string} typed */
+export const plainCode = (typed) => typed.normalize('NFKC').replace(/[^a-z0-9]/gi, '');
+
+/** codeError selects the form's field for a code. @param {string} message */
+export const codeError = (message) => Object.assign(new Error(message), { field: 'code' });
+
+/** @param {Child} [hint] */
+export const digitsField = (hint) => field('Code', 'code', { autocomplete: 'one-time-code', inputMode: 'numeric', maxLength: 64 }, hint);
+
+// codeField takes both kinds of code. Its button is for phones, whose keyboard for digits has no letters.
+export function codeField(hasApp = true) {
+  const recovery = field('Recovery code', 'code', { autocapitalize: 'characters', maxLength: 64 }, 'One of the ten that you have saved. Each works once.');
+  if (!hasApp) return recovery;
+  const node = el('div.code', digitsField('The six digits that your authenticator app shows.'),
+    textButton('Use a recovery code', () => fill(node, recovery).querySelector('input')?.focus()));
+  return node;
+}
+
+/** codeProof refuses a slip, which the servers would count as a guess. @param {string} typed @returns {Proof} */
+export function codeProof(typed) {
+  const proof = plainCode(typed);
+  if (/^\d{6}$/.test(proof)) return { way: 'WAY_CODE', proof };
+  if (proof.length === 16) return { way: 'WAY_RECOVERY_CODE', proof };
+  throw codeError('An app’s code has 6 digits, and a recovery code 16 letters and digits.');
+}

@@ -1,0 +1,71 @@
+// Asking somebody who is signed in to confirm that it is them. The servers accept such a proof for ten minutes.
+
+/** @import { Passwords } from '../../net/sender.js' */
+/** @import { Task } from './provider.js' */
+import { $, button, el, field, fill, form, thisDialog } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
+import { PROVED } from '../../chat/signin.js';
+import { codeField, codeProof, showDialog } from './elements.js';
+import { passkeyProof, whyNoPasskeys } from './passkey.js';
+import { leaveForProvider, providerName } from './provider.js';
+
+const FRESH_MS = 10 * 60000; // chat.FreshNs
+const TITLE = 'Confirm that it is you';
+
+export const noteProof = () => localStorage.setItem(PROVED, `${Date.now()}`);
+export const forgetProof = () => localStorage.setItem(PROVED, '0');
+
+// askForWays also brings state.me up to date, because another device may have linked the account.
+export async function askForWays() {
+  const [{ identity: { linked, noPassword, mustLink, mustEnrol } }, { factors }] = await Promise.all([askNow({ whoami: {} }), askNow({ listFactors: {} })]);
+  Object.assign(state.me, { linked, noPassword, mustLink, mustEnrol });
+  return factors;
+}
+
+/** @param {Received.Factor[]} factors @param {Task} task @param {() => void} proved */
+function showProofs(factors, task, proved) {
+  if (state.me.linked) {
+    return showDialog(TITLE, 'Sign in once more. You come back here afterwards.', form([], `Continue with ${providerName()}`, () => leaveForProvider({ task, fresh: true })));
+  }
+  /** @param {Passwords} secrets */
+  async function prove(secrets) {
+    const isShown = thisDialog();
+    await runNow({ prove: {} }, secrets);
+    noteProof();
+    if (isShown()) proved();
+  }
+  const passkeys = whyNoPasskeys() ? [] : factors.filter((f) => f.host === location.hostname);
+  const fields = [field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }), factors.length > 0 && codeField(factors.some((f) => !f.passkey))];
+  const why = 'Parley then does not ask again for ten minutes.';
+  const usePassword = () => (state.me.noPassword ? showDialog(TITLE, 'Your account has no password. Ask an administrator for a reset link.')
+    : showDialog(TITLE, why, form(fields, 'Confirm', ({ password, code }) => prove({ password, ...(code && codeProof(code)) }))));
+  if (passkeys.length === 0) return usePassword();
+  showDialog(TITLE, why, el('div.buttons', button('Use a passkey', async () => prove(await passkeyProof(passkeys)), '.primary'), button('Use password and code', usePassword)));
+}
+
+/**
+ * needFreshProof takes the place of the present dialog until there is a proof. If the user closes it, or leaves for the provider, it
+ * never returns. The date of the last proof only spares a question: the servers decide.
+ * @param {Task} task what to open after the provider
+ */
+export async function needFreshProof(task = { name: 'ways' }) {
+  if (Math.abs(Date.now() - Number(localStorage.getItem(PROVED))) < FRESH_MS) return;
+  const [isShown, before] = [thisDialog(), [...$('dialog').children]];
+  const { list } = await askForWays();
+  await new Promise((proved) => isShown() && showProofs(list, task, () => proved(null)));
+  fill($('dialog'), before);
+  $('dialog-title').focus();
+}
+
+/** runFresh is runNow for a command that needs a fresh proof. @param {Command} command @param {Passwords | null} [secrets] @param {Task} [task] */
+export function runFresh(command, secrets, task) {
+  const isShown = thisDialog();
+  return runNow(command, secrets).catch(async (error) => {
+    if (error.code !== 'E_PROOF_NEEDED' || !isShown()) throw error;
+    forgetProof();
+    await needFreshProof(task);
+    return runNow(command, secrets);
+  });
+}

@@ -1,0 +1,43 @@
+// Leaving for the company's provider, by OpenID Connect with PKCE. provider_return.js takes the answer.
+
+import { utf8 } from '../../lib/bytes.js';
+import { el, theDialog } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { request } from '../../net/connection.js';
+import { Refusal } from '../../net/refusals.js';
+import { showCard } from '../../chat/signin.js';
+import { base64url, randomBytes, showDialog } from './elements.js';
+
+/** @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone', account: string, uid: number}} Task a dialog to return to */
+
+/**
+ * @typedef {object} Purpose why the page leaves
+ * @property {Sent.SignIn} [signIn] to open a device
+ * @property {string} [invited] the account that a personal invite names
+ * @property {Task} [task] or to give a proof on the device that is signed in
+ * @property {boolean} [links] that proof links the account
+ * @property {boolean} [fresh] the provider is to ask who signs in, even if it knows the browser
+ * @property {boolean} [repeated] the code of the first trip was spent without an answer
+ */
+/** @typedef {Purpose & {state: string, verifier: string, device: string, from: string}} Trip from: the address that the page had */
+
+export const TRIP = 'provider trip'; // in sessionStorage, so only this tab can finish it
+
+export const providerName = () => state.hello.policy.providerName || 'your company';
+
+/** @param {Purpose & {from?: string}} purpose */
+export async function leaveForProvider(purpose) {
+  const from = purpose.from ?? location.pathname + location.search + location.hash;
+  const { providerPage } = state.hello.policy;
+  if (providerPage && providerPage !== location.origin) { // the provider returns only there, where this origin's storage cannot be read
+    return (theDialog().open ? showDialog : showCard)('Open Parley at its main address', `Signing in with ${providerName()} works only there.`,
+      el('p', el('a', { href: providerPage + from }, providerPage)));
+  }
+  /** @type {Trip} */
+  const trip = { ...purpose, from, state: base64url(randomBytes(32)), verifier: base64url(randomBytes(32)), device: state.device };
+  const challenge = base64url(await crypto.subtle.digest('SHA-256', utf8(trip.verifier)));
+  const answer = await request('POST', '/api/provider', { state: trip.state, challenge, fresh: Boolean(trip.fresh) });
+  if (answer.code) throw new Refusal(answer.code, answer);
+  sessionStorage.setItem(TRIP, JSON.stringify(trip));
+  location[location.pathname === '/signin' ? 'replace' : 'assign'](answer.address);
+}

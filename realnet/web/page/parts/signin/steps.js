@@ -1,0 +1,66 @@
+// The cards around the form for a password: the choice of a way before it, and the second factor after it.
+
+/** @import { Child } from '../../lib/dom.js' */
+/** @import { Flow } from '../../chat/signin.js' */
+/** @import { Enrolment } from './enrol.js' */
+/** @import { Purpose } from './provider.js' */
+import { button, el, form, isolated, showError } from '../../lib/dom.js';
+import { state, teamName } from '../../lib/state.js';
+import { Refusal } from '../../net/refusals.js';
+import { deviceLabel, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
+import { codeField, codeProof, textButton } from './elements.js';
+import { enrolApp, enrolPasskey, newRecoveryCodes, showRecoveryCodes } from './enrol.js';
+import { mayHavePasskey, passkeyProof, whyNoPasskeys } from './passkey.js';
+import { leaveForProvider, providerName } from './provider.js';
+
+/**
+ * showChoice is the first card of a team with company sign-in.
+ * @param {string} title @param {Child} text @param {() => Purpose} purpose @param {() => unknown} usePassword @param {Child[]} more
+ */
+export function showChoice(title, text, purpose, usePassword, ...more) {
+  const { providerRequired } = state.hello.policy;
+  showCard(title, text, button(`Continue with ${providerName()}`, () => leaveForProvider(purpose()), '.primary'),
+    providerRequired ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link')) : button('Use a password', usePassword), more);
+}
+
+/** @param {Flow} flow */
+export async function signInWithPasskey({ back, done }) {
+  await openDevice({ signIn: { label: deviceLabel() }, ...await passkeyProof() }, { back, done }).catch((error) => {
+    throw error.code === 'E_BAD_PROOF' ? new Error('That passkey does not work here. It may have been removed from the account.') : error;
+  });
+}
+
+/** @param {Sent.Call} call @param {Flow} flow */
+function askForCode(call, flow) {
+  const { contact } = state.hello.policy;
+  showCard('Enter your code', 'This account needs more than its password.',
+    form(codeField(), 'Sign in', ({ code }) => openDevice({ ...call, ...codeProof(code) }, flow)),
+    mayHavePasskey() && button('Sign in with a passkey', () => signInWithPasskey(flow)),
+    el('small', `Lost your phone and your recovery codes? ${contact ? `Contact: ${isolated(contact)}` : 'Ask an administrator.'}`), textButton('Back', flow.back));
+}
+
+/** askToEnrol repeats the call with a new factor. One entry then stores that, and opens the device. @param {Sent.Call} call @param {Flow} flow */
+function askToEnrol(call, flow) {
+  const name = (call.login ?? call.signup ?? call.useReset)?.name ?? '';
+  /** @type {Flow} */
+  const enrolling = { ...flow, done(reply, last) {
+    const enter = () => flow.done(reply, last);
+    if (last.way === 'WAY_NEW_FACTOR') return showRecoveryCodes(enrolment, enter);
+    // An answer was lost, or another tab was faster. So the servers may not have these codes.
+    showCard('Make new recovery codes', 'The set-up was interrupted before your codes were shown. Make new ones under Settings and Signing in.', button('Continue', enter, '.primary'));
+  } };
+  /** @type {Enrolment} */
+  const enrolment = { show: showCard, name, factors: [], recovery: newRecoveryCodes(), back: () => askToEnrol(call, flow), send: (proof) => openDevice({ ...call, ...proof }, enrolling) };
+  showCard('Protect your account', `${teamName()} requires more than a password. You set this up once.`,
+    !whyNoPasskeys() && button('Add a passkey', () => enrolPasskey(enrolment), '.primary'),
+    button('Set up an authenticator app', () => enrolApp(enrolment), whyNoPasskeys() ? '.primary' : ''), textButton('Back', flow.back));
+}
+
+/** showStep goes on after a password that was not enough. @param {string} code @param {Sent.Call} call @param {Flow} flow */
+export async function showStep(code, call, flow) {
+  await refreshPolicy();
+  if (code === 'E_CODE_NEEDED') return askForCode(call, flow);
+  if (code === 'E_FACTOR_NEEDED') return askToEnrol(call, flow);
+  if (code === 'E_COMPANY_SIGN_IN') await flow.back();
+  showError(new Refusal(code));
+}
