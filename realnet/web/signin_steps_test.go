@@ -1,0 +1,66 @@
+package web
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/internal/onetime"
+	"parley/realnet/realnettest"
+)
+
+// The routes before a sign-in refuse other origins, and name what is wrong with a request.
+func TestSignInStepsRefuseBadRequests(t *testing.T) {
+	t.Parallel()
+	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
+	random := strings.Repeat("a", 43)
+	for _, c := range []struct{ path, body, want string }{
+		{"/api/provider", fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, random), "E_NO_PROVIDER"},
+		{"/api/provider", fmt.Sprintf(`{"state":"a&b","challenge":%q}`, random), "32 bytes"},
+		{"/api/provider", "", "32 bytes"},
+		{"/api/challenge", "", "IP address"},
+		{"/api/authenticator", `{"name":"a?b"}`, "name of an account"},
+		{"/api/authenticator", strings.Repeat(" ", maxStepRequest) + `{"name":"ada"}`, "name of an account"},
+	} {
+		_, answer := v.request("POST", c.path, c.body)
+		contains(t, answer, c.want)
+		contains(t, v.with("Origin", "https://other.example").want(http.StatusForbidden, "POST", c.path, c.body), "another site")
+	}
+}
+
+// The server and the worker both open the page at each of its paths.
+func TestPagePaths(t *testing.T) {
+	t.Parallel()
+	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
+	for _, path := range pagePaths {
+		contains(t, v.want(http.StatusOK, "GET", path+"?code=1", ""), "<title>Parley")
+	}
+	contains(t, pageSources()["worker.js"], "'"+strings.Join(pagePaths, "', '")+"'")
+}
+
+// A follower passes a proof on to the leader. A password alone gets no cookie, and no socket can open a device.
+func TestSecondFactorThroughAFollower(t *testing.T) {
+	t.Parallel()
+	c := start(t, Config{}, realnettest.Options{Size: 3})
+	follower := (c.Leader() + 1) % 3
+	ada, other := visit(t, c, follower), visit(t, c, follower)
+	var drawn struct{ Seed string }
+	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", "/api/authenticator", `{"name":"ada"}`)), &drawn))
+	app := onetime.Enrolment{Seed: drawn.Seed, Recovery: onetime.NewRecovery()}
+	c.Until("the feature level", func() bool { return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), `"levelInForce":8`) })
+	ada.want(http.StatusOK, "POST", "/api/session",
+		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`, app.Proof(onetime.Code(app.Seed, time.Now()))))
+	contains(t, ada.socket().call(`"dseq":2,"signIn":{},"way":"WAY_APPROVAL"`), "signing in is a request to /api/session")
+
+	login := `{"login":{"name":"ada","takeover":true},"password":"right"`
+	contains(t, other.want(http.StatusForbidden, "POST", "/api/session", login+"}"), "E_CODE_NEEDED")
+	if other.device != "" {
+		t.Fatal("a password alone got a cookie")
+	}
+	login += fmt.Sprintf(`,"way":"WAY_RECOVERY_CODE","proof":%q}`, app.Recovery[0])
+	other.want(http.StatusOK, "POST", "/api/session", login)
+	contains(t, other.want(http.StatusForbidden, "POST", "/api/session", login), "E_BAD_CODE")
+}
