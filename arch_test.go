@@ -157,7 +157,7 @@ var rooms = []room{
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "internal/openid realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json golang.org/x/text google.golang.org/grpc/mem google.golang.org/protobuf",
+	{name: "realnet/web", ours: "internal/onetime internal/openid realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json golang.org/x/text google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},

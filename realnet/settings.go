@@ -47,10 +47,16 @@ type liveSettings struct {
 	largestFile int64
 	teamName    string
 	editAlways  bool
+
+	// A page that is signed out offers the ways that it knew last.
+	providerVersion                             uint64
+	requireProvider, requireFactor, hasPasskeys bool
 }
 
 func (s *Server) liveSettings() liveSettings {
-	return liveSettings{s.largestFile(), s.texts.Load().teamName, s.settings.Load().EditAlways}
+	set := s.settings.Load()
+	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
+		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load()}
 }
 
 // noteLiveSettings tells sessions when these change.

@@ -50,7 +50,9 @@ func TestSecondFactorThroughAFollower(t *testing.T) {
 	var drawn struct{ Seed string }
 	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", "/api/authenticator", `{"name":"ada"}`)), &drawn))
 	app := onetime.Enrolment{Seed: drawn.Seed, Recovery: onetime.NewRecovery()}
-	c.Until("the feature level", func() bool { return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), `"levelInForce":8`) })
+	c.Until("the feature level", func() bool {
+		return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), `"levelInForce":8`)
+	})
 	ada.want(http.StatusOK, "POST", "/api/session",
 		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`, app.Proof(onetime.Code(app.Seed, time.Now()))))
 	contains(t, ada.socket().call(`"dseq":2,"signIn":{},"way":"WAY_APPROVAL"`), "signing in is a request to /api/session")

@@ -331,7 +331,7 @@ func TestPageApprovesTerminals(t *testing.T) {
 	ada.sees(".error", "16 letters")
 	ada.submit("code", strings.ToLower(code))
 	ada.click("Done")
-	terminal.says(`(?i)(in as ada)`)
+	terminal.says(`(Login successful)`)
 
 	ada.forgetProof()
 	ada.openWays("Create a single-use password")
@@ -341,6 +341,6 @@ func TestPageApprovesTerminals(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "password")
 	check(t, os.WriteFile(file, []byte(value[string](ada, "texts('.secret')[0]")), 0o600))
 	released := filepath.Join(proctest.Named("0.3").Commands(t), "parley")
-	login(released, "--password-file", file).says(`(?i)(in as ada)`)
+	login(released, "--password-file", file).says(`(Login successful)`)
 	login(released, "--password-file", file).says(`(?i)(wrong)`)
 }

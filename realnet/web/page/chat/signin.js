@@ -167,7 +167,7 @@ export function signIn(why = '', unsent = []) {
       !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')), backToChoice());
   }
 
-  /** @param {boolean} isNew */
+  /** @param {boolean} isNew @returns {unknown} */
   function showFirst(isNew) {
     const usePassword = isNew ? showSignup : showLogin;
     if (!state.hello.policy.providerPage) return usePassword();

@@ -46,6 +46,7 @@ export const digitsField = (hint) => field('Code', 'code', { autocomplete: 'one-
 export function codeField(hasApp = true) {
   const recovery = field('Recovery code', 'code', { autocapitalize: 'characters', maxLength: 64 }, 'One of the ten that you have saved. Each works once.');
   if (!hasApp) return recovery;
+  /** @type {HTMLElement} */
   const node = el('div.code', digitsField('The six digits that your authenticator app shows.'),
     textButton('Use a recovery code', () => fill(node, recovery).querySelector('input')?.focus()));
   return node;
