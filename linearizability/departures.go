@@ -24,6 +24,19 @@ func (r *room) hasOwner(s *state) bool {
 	return slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner && !s.accounts[m.account].suspended })
 }
 
+// mayFollowSuspension says that o manages another's room, that no command has changed its owners, and that the creator's device is not
+// used afterwards. An operator may have suspended the creator, which no client records.
+func (ev *evidence) mayFollowSuspension(o *operation) bool {
+	created := ev.rooms.began[o.ans.Room]
+	if !o.manages() || created == nil || !created.creates() || ev.deviceUID[o.device] == ev.deviceUID[created.device] {
+		return false
+	}
+	return !slices.ContainsFunc(ev.ops, func(p *operation) bool {
+		changesOwners := p.is(RoomPromote, RoomDemote) || p.is(RoomLeave) && p.device == created.device
+		return p.ok() && (changesOwners && p.ans.Room == o.ans.Room && before(p, o) || p.device == created.device && before(o, p))
+	})
+}
+
 // holder is who gets the token that a step gives to a bot. For an operator that is the bot itself.
 func (sp *spec) holder(s *state, st *step, bot int32) int32 {
 	switch caller := s.devices[st.dev].account; {

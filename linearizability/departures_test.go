@@ -26,3 +26,12 @@ func TestDepartureAnswers(t *testing.T) {
 		{bothInRoom + "operator admin clean ann = last=1 @18;" + members, "= room=13 names=@ann,Bob", "! E_NO_SUCH_ROOM"},
 	})
 }
+
+// Clients do not record that an operator has suspended an owner. So a room that somebody takes over is no proof of a fault,
+// unless the owner's device is still open, or the history has everything.
+func TestRoomTakenOverAfterUnrecordedSuspension(t *testing.T) {
+	const takenOver = bothInRoom + "d2 room promote #ops name=bob = 13#3 uid=12 @18;"
+	judgeBothWays(t, takenOver, Unknown, RulePart)
+	judgeBothWays(t, takenOver+"d1 passwd = @19", Illegal, "")
+	judgeBothWays(t, "phase whole;"+takenOver, Illegal, "")
+}

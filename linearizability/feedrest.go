@@ -29,7 +29,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 		}
 		switch o.op {
 		case opLogin:
-			if !c.mayBe(LoginExclusive) && !o.usesReset() && !o.replaces() {
+			if !c.mayBe(LoginExclusive) && !o.usesReset() && !o.replaces() && !(o.mayReplace() && c.mayBeAtLimit(o)) {
 				continue
 			}
 			for _, uid := range named[o.key] {

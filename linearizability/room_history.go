@@ -280,6 +280,8 @@ func (ev *evidence) missingRooms(made map[string]bool) string {
 		case o.key != nobody && stranger(o.userName()), slices.ContainsFunc(o.ans.Names, stranger),
 			o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger):
 			return fmt.Sprintf("%s %s, and meets an account that nobody signed up here", o.who(), o.deed())
+		case ev.mayFollowSuspension(o):
+			return fmt.Sprintf("%s %s as if its owner were suspended, and nobody here did that", o.who(), o.deed())
 		case !o.namesPartner() && beyond(o.ans.Room, max(o.ans.Seq, o.ans.Last)):
 			return fmt.Sprintf("%s has more messages than were sent here", o.roomName())
 		}

@@ -3,6 +3,7 @@ package linearizability
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Under multi, a takeover at the limit of devices ends the one that was idle longest. That depends on times that no history has.
@@ -14,6 +15,21 @@ func (o *operation) replaces() bool { return o.op == opLogin && o.text() != "" }
 
 // mayReplace says that o is a takeover that succeeded and names no device.
 func (o *operation) mayReplace() bool { return o.Takeover && o.ok() && !o.replaces() }
+
+// mayBeAtLimit says that the account of a login may have had all the devices that it can have.
+func (r *record) mayBeAtLimit(login *operation) bool {
+	var opened uint64
+	for _, o := range r.ops {
+		switch {
+		case o == login || o.code() != "" || before(login, o):
+		case o.isKind(AdminSet) && strings.HasPrefix(o.userName(), "max-devices="):
+			return true
+		case (o.op == opSignup || o.op == opLogin) && o.key == login.key:
+			opened++
+		}
+	}
+	return r.meta.MaxDevices != 0 && opened >= r.meta.MaxDevices
+}
 
 // replace says whether a takeover gets a place under multi. That takes feature level 8, so a refusal is believed.
 func (sp *spec) replace(s *state, st *step, open []int32) bool {

@@ -11,13 +11,16 @@ import (
 	"parley/sim/plan"
 )
 
-// Under faults, takeovers replace devices and guests reach their daily limit. The model and the judge agree with the servers.
+// Under faults, takeovers replace devices, and guests are removed and reach their daily limit. The model and the judge agree with the servers.
 func TestTakeoversAndGuestUploads(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	for mark, fits := range map[Mark]func(*Plan) bool{
 		coverage.IdlestDeviceReplaced: func(p *Plan) bool {
 			p.Knobs.MaxDevices = 2
 			return p.Multi && !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "crowd" })
+		},
+		coverage.GuestRemovedByInviter: func(p *Plan) bool {
+			return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "guest" })
 		},
 		coverage.GuestOverDailyFiles: func(p *Plan) bool {
 			return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoUpload })

@@ -150,8 +150,9 @@ func ZoneOffset(zone string) (minutes int, known bool) {
 func (a *Account) Silent(pos uint64, date int64) bool {
 	n := a.notify.at(pos)
 	offset, known := ZoneOffset(n.Zone)
-	minute := int((date/60_000 + int64(offset+when(!known, n.OffsetMin))) % minutesOfDay)
-	if weekday := ((date/60_000+int64(offset+when(!known, n.OffsetMin)))/minutesOfDay + 4) % 7; n.QuietDays&(1<<weekday) != 0 { // day 0 is a Thursday
+	local := date/60_000 + int64(offset+when(!known, n.OffsetMin))
+	minute := int(local % minutesOfDay)
+	if weekday := (local/minutesOfDay + 4) % 7; n.QuietDays&(1<<weekday) != 0 { // day 0 is a Thursday
 		return true
 	}
 	if n.QuietFrom > n.QuietTo { // over midnight

@@ -19,19 +19,11 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	seq, result := c.Seq, chat.Result{}
 	call := lin.Event{Op: lin.OpAdmin, Dev: lin.Operator, Dseq: seq}
 	switch c := c.Command.(type) {
-	case chat.Set:
-		call.Kind, call.Name = lin.AdminSet, c.Name+"="+c.Value
-	case chat.Suspend:
-		call.Kind, call.Name = lin.AdminSuspend, c.Name
-	case chat.Resume:
-		call.Kind, call.Name = lin.AdminResume, c.Name
 	case chat.SetPassword:
 		l.passwords[uid] = append(l.passwords[uid], Password{c.Hash[len(OperatorSalt):], e.Index})
 		call.Kind, call.Name = lin.AdminReset, c.Name
-	case chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite:
-		words := describe.Call(c)
-		call.Kind, call.Name, call.To, call.Room = words.Kind, words.Name, words.To, words.Room
-	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard:
+	case chat.Set, chat.Suspend, chat.Resume, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite,
+		chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard:
 		call = describe.Call(c)
 		call.Dev, call.Dseq = lin.Operator, seq
 	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport:

@@ -68,6 +68,7 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 	switch a := account(c); {
 	case a != nil && a.Guest():
 		probeAsGuest(c, r, op)
+	case r.UpTo(2) == 0 && hostGuest(c, r):
 	case r.UpTo(3) > 0:
 		if set := (chat.SetRole{Name: world.AccountName(op.To), Guest: true}); isAdmin(c) && op.To != c.Account {
 			c.Send(set)
@@ -81,6 +82,23 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 		invite.Admin, invite.Guest, invite.LifeNs = false, true, int64(time.Minute)
 		askServer(c.World, r, invite)
 	}
+}
+
+// hostGuest adds a guest to a room that the person does not manage, and removes it again. It says false if there is no such pair.
+func hostGuest(c *world.Client, r *plan.Roll) bool {
+	for _, v := range conversations(c) {
+		if v.IsDirect() || v.IsGroup() || !v.Active(chatmodel.Now) || member(c, v) == nil || v.ManagedBy(account(c), chatmodel.Now) {
+			continue
+		}
+		for _, guest := range model(c).Accounts() {
+			if guest.Guest() && v.Member(guest, chatmodel.Now) == nil {
+				c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: where(c, r, v), User: guest.Name})
+				c.Send(chat.ChangeRoom{Op: chat.RemoveMember, Room: where(c, r, v), User: guest.Name})
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // probeAsGuest asks about any conversation and anybody. Then the guest leaves #general, tries what it may not do, or is made a member again.
