@@ -35,7 +35,7 @@ var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSu
 	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
 	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
 	AdminImportNotice, AdminImportFinish, AdminImportArchived, AdminOther, AdminAgeByDate, AdminAgeFromImport,
-	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit}
+	AdminOffboard, AdminTakeHook, AdminImportLate, AdminImportEdit, AdminLink, AdminUnlink}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -50,7 +50,7 @@ func (o *operation) aboutInvites() bool {
 
 // closesNamed says that o, if it succeeds, closes all devices of the account that it names.
 func (o *operation) closesNamed() bool {
-	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.adminKind() == AdminBotToken || o.deletesNamed() || o.isKind(AdminOffboard)
+	return o.isKind(AdminSuspend, AdminReset, AdminBotToken, AdminOffboard, AdminUnlink) || o.deletesNamed()
 }
 
 func (o *operation) deletesNamed() bool {
@@ -71,6 +71,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return sp.takeHook(s, st)
 	case AdminOffboard:
 		return sp.offboard(s, st)
+	case AdminLink:
+		return sp.link(s, st)
 	case AdminSet:
 		sp.set(s, st)
 		return outcome{}
@@ -102,7 +104,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return outcome{code: "E_YOURSELF"}
 	case st.adminKind() == AdminBotToken && !sp.isBot(acct):
 		return outcome{code: codeNotBot}
-	case st.adminKind() == AdminBotToken && s.accounts[acct].token == st.body:
+	case st.adminKind() == AdminBotToken && s.accounts[acct].token == st.body, st.isKind(AdminUnlink) && !s.accounts[acct].linked:
 		return outcome{account: nobody}
 	case st.isKind(AdminReset, AdminResetLink) && sp.isBot(acct):
 		return outcome{code: codeIsBot}
@@ -123,6 +125,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		a.role = guest
 	case AdminSuspend:
 		a.suspended = true
+	case AdminUnlink:
+		a.linked = false
 	case AdminResume:
 		a.suspended = false
 	case AdminBotToken:

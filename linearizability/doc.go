@@ -47,7 +47,8 @@
 //	compile.go, state.go   names as small numbers; a state that is cheap to copy, compare and undo
 //	model.go, uid.go       the specification, written from the chat semantics, not from the code
 //	admin.go, devices.go   what administrators do in it; ended devices and reset links
-//	takeover.go   which device a takeover ends at the limit of devices
+//	sign_in.go             linked accounts, and sign-ins without a name
+//	takeover.go            which device a takeover ends at the limit of devices
 //	notifications.go       who may change notifications
 //	room_history.go, room_state.go,
 //	room_model.go, room_feed.go   rooms and edits: in a file, in a state, in the specification, in feeds

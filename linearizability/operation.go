@@ -301,6 +301,7 @@ func newRecord(h *History) *record {
 	slices.SortFunc(r.times, func(a, b logTime) int { return compare(a.pos, b.pos) })
 	r.keep(w.all, w.gone)
 	r.foldPosts()
+	r.nameSignIns()
 	r.rooms = newRoomFacts(r.ops)
 	r.uses = r.deviceUses()
 	return r

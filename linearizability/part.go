@@ -1,6 +1,9 @@
 package linearizability
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // missing says what a history shows that was there before it, or that somebody did who is not in it. Of such a part no
 // verdict is possible, unless it is the server that made it up: that is so if whoever recorded knew all who took part, and
@@ -83,5 +86,5 @@ func (ev *evidence) missing() string {
 	if ev.whole {
 		return ""
 	}
-	return ev.missingRooms(made)
+	return cmp.Or(ev.missingRooms(made), ev.missingSignIns())
 }

@@ -27,6 +27,7 @@ const nobody = -1
 type account struct {
 	life      life
 	suspended bool
+	linked    bool // to the company's provider
 	erased    bool // its messages have no text
 	role      role
 	outsider  bool   // an answer has shown that its signup did not join #general
@@ -230,8 +231,8 @@ func cellKey(cell uint8, at int32) key {
 }
 
 func (a account) hash(k key) key {
-	if a.suspended || a.erased {
-		k = k.with(uint64(bit(a.erased))<<8 | uint64(bit(a.suspended)))
+	if a.suspended || a.erased || a.linked {
+		k = k.with(uint64(bit(a.linked))<<16 | uint64(bit(a.erased))<<8 | uint64(bit(a.suspended)))
 	}
 	if a.program != (program{}) {
 		k = k.with(uint64(a.token)).with(uint64(a.room)<<32 | uint64(a.maker))

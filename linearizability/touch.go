@@ -65,7 +65,7 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 	case opSignup, opLogin, opLogout, opDelete:
 		t.writes = append(t.writes, t.reads...)
 	default:
-		if sp.expiry != ExpiryNever || st.CloseOthers || st.endsDevices() { // it may take back a lease, or closes devices
+		if sp.expiry != ExpiryNever || st.CloseOthers || st.endsDevices() || st.isKind(AdminLink) { // it may take back a lease, or changes its account
 			t.writes = append(t.writes, t.reads...)
 		}
 	}

@@ -19,15 +19,20 @@ import (
 
 var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs; 0: a few")
 
-// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure.
+// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In every fifth, the crowd
+// tries the ways to sign in instead.
 func rulesPlan(seed uint64) Plan {
 	p := Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond), Knobs: plan.PlainKnobs(),
 		Network: plan.PlainNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
 	if seed%2 == 1 {
 		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
 	}
+	kind := plan.OpKind("crowd")
+	if seed%5 == 4 {
+		kind = "sign-in-crowd"
+	}
 	for id := range uint64(10) {
-		p.Ops = append(p.Ops, plan.Op{ID: id + 1, Kind: "crowd"})
+		p.Ops = append(p.Ops, plan.Op{ID: id + 1, Kind: kind})
 	}
 	return p
 }
@@ -37,7 +42,7 @@ func rulesPlan(seed uint64) Plan {
 func TestRules(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	met, least := map[string]int{}, cmp.Or(*ruleWorlds, tier.Size[uint64](16, 200))
+	met, least := map[string]int{}, cmp.Or(*ruleWorlds, tier.Size[uint64](20, 200))
 	var seed, ran uint64
 	lacksSome := func() bool { return ran == seed && *ruleWorlds == 0 && !t.Failed() && len(unmet(met)) > 0 }
 	for ; seed < least || seed < 64 && lacksSome(); seed++ {
@@ -126,6 +131,15 @@ var wantedRefusals = map[string][]chat.Code{
 	"AdjustImport":  {chat.NoSuchRoom},
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
+
+	"Signup":        {chat.FactorNeeded},
+	"Login":         {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
+	"UseReset":      {chat.CodeNeeded},
+	"SignIn":        {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted, chat.NoSuchReset, chat.CodeNeeded},
+	"LinkProvider":  {chat.ProofNeeded, chat.OtherIdentity},
+	"ApproveDevice": {chat.ProofNeeded},
+	"AddFactor":     {chat.ProofNeeded, chat.CompanySignIn, chat.BadProof},
+	"RemoveFactor":  {chat.ProofNeeded, chat.NoSuchFactor},
 }
 
 // unmet lists what some world must meet, and none has.
@@ -150,6 +164,9 @@ func unmet(met map[string]int) []string {
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked,
 		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {
+		wanted = append(wanted, string(mark))
+	}
+	for _, mark := range coverage.SignInMarks() {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

@@ -19,6 +19,8 @@ func Command(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpSignup, Name: c.Name}
 	case chat.Login:
 		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: c.Takeover}
+	case chat.SignIn:
+		return Command(chat.Login(c))
 	case chat.UseReset:
 		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: true, CloseOthers: true}
 	case chat.Logout:
@@ -117,6 +119,30 @@ func administration(cmd chat.Command) lin.Event {
 		return setRetention(c)
 	case chat.AgeImports:
 		return lin.Event{Op: lin.OpAdmin, Kind: either(c.DateMs != 0, lin.AdminAgeByDate, lin.AdminAgeFromImport)}
+	}
+	return signIn(cmd)
+}
+
+// signIn leaves out all codes and hashes.
+func signIn(cmd chat.Command) lin.Event {
+	other := func(name string) lin.Event { return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name} }
+	switch c := cmd.(type) {
+	case chat.LinkProvider:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminLink}
+	case chat.Unlink:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminUnlink, Name: c.Name}
+	case chat.Prove:
+		return other("prove")
+	case chat.ApproveDevice:
+		return other("approve-device")
+	case chat.CreateSinglePassword:
+		return other("create-single-password")
+	case chat.AddFactor:
+		return other("add-factor")
+	case chat.RemoveFactor:
+		return other("remove-factor")
+	case chat.ResetFactors:
+		return other("reset-factors")
 	}
 	return program(cmd)
 }

@@ -48,6 +48,12 @@ type Account struct {
 	uploads         past[writingDay] // as a guest
 	program         *Program         // nil: it is a person's
 	unclaimed       past[bool]       // it was imported, and has no password
+
+	noPassword past[bool] // somebody holds it all the same
+	link       past[link]
+	address    string                           // that may claim it
+	factors    past[*Factors]                   // nil: it has none
+	grants     [chat.BySinglePassword + 1]grant // by way
 }
 
 // Lives says that the account is not deleted.
@@ -128,8 +134,12 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	case m.Named(c.Name, Now) != nil:
 		return refusal(chat.NameTaken)
 	}
+	if r := m.refuseEntry(e, &Account{guest: past[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
+		return refusal(cmp.Or(when(r.Code == chat.LinkNeeded, chat.CompanySignIn), r.Code))
+	}
 	a := m.addAccount(c.Name)
 	m.openDevice(a, e.Device, c.Label)
+	m.entered(e, m.Device(e.Device))
 	if invited {
 		m.observer.Met(coverage.InviteUsed)
 		v.uses.set(m.at.Index, v.uses.now()-1)
@@ -160,9 +170,10 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 	if d.Account.IsProgram() {
 		return refusal(chat.IsBot)
 	}
-	if m.passwordChanged(e, d.Account) {
-		return refusal(chat.Retry)
+	if code := cmp.Or(when(m.isLinked(d.Account, Now), chat.CompanySignIn), m.refuseHolder(e, d)); code != chat.OK {
+		return refusal(code)
 	}
+	d.Account.endProofs(d)
 	m.newPassword(d.Account)
 	if c.CloseOthers {
 		m.closeDevices(d.Account, d, chat.DeviceClosed)
@@ -171,8 +182,7 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 }
 
 func (m *Model) newPassword(a *Account) {
-	a.password = m.at.Index
-	a.unclaimed.set(m.at.Index, false)
+	m.setCredential(a, true)
 	m.endResets(a, true)
 	if m.at.Level >= chat.Teams {
 		m.endInvitesOf(a)
@@ -202,6 +212,8 @@ func (m *Model) setRole(a *Account, admin, guest bool) {
 
 func (m *Model) suspend(a *Account) {
 	a.Suspended = true
+	clear(a.grants[:])
+	m.dropToken(a, false)
 	m.endResets(a, true)
 	m.endInvitesOf(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)

@@ -25,6 +25,7 @@ type answer struct {
 	people   *replica.People
 	choices  *replica.ChoiceList
 	hooks    *replica.HookList
+	factors  *chat.FactorList
 
 	belongings *chat.Belongings
 }
@@ -34,6 +35,8 @@ type identity struct {
 	name, label           string
 	epoch, cursor, queued uint64
 	admin, guest, bot     bool
+
+	linked, mustLink, noPassword, mustEnrol bool
 }
 
 // expected gives the answer to a query of a device that may read. It says false for a query that is checked in another way.
@@ -42,7 +45,10 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	switch q := query.(type) {
 	case replica.Whoami:
 		login, cursor := d.login.at(pos), m.cursorOf(d, pos)
-		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos), a.guest.at(pos), a.IsProgram()}}, true
+		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos), a.guest.at(pos), a.IsProgram(),
+			m.isLinked(a, pos), m.mustLink(a, pos), a.noPassword.at(pos), m.needsFactor(a, pos) && !a.hasFactors(pos)}}, true
+	case replica.ListFactors:
+		return answer{factors: a.listFactors(pos)}, true
 	case replica.List:
 		prefix, after := lower(q.Prefix), lower(q.After)
 		names := m.names(func(o *Account) bool {

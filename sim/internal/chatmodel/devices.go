@@ -30,6 +30,10 @@ type Device struct {
 	leased   bool
 	leaseEnd int64
 
+	proof    proof
+	hasAge   bool // the servers know when it signed in
+	signedIn int64
+
 	subscription past[*Subscription]
 }
 
@@ -75,6 +79,18 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 		m.observer.Met(coverage.LoginSuspended)
 		return refusal(chat.Suspended)
 	}
+	return m.enterByProof(e, d, a, c)
+}
+
+func (m *Model) enterByProof(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
+	if r := m.refuseEntry(e, a); r.Code != chat.OK {
+		return r
+	}
+	return m.enter(e, d, a, c)
+}
+
+// enter opens or renews a device whose proof is enough, unless the account's other devices are in the way.
+func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
 	m.metIf(a.IsProgram(), coverage.BotLoggedIn)
 	full := d == nil && len(a.Devices) >= m.settings.maxDevices
 	if full {
@@ -98,6 +114,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 		d.login.set(m.at.Index, login{a.epoch, c.Label, m.at.Date})
 		d.fenced.set(m.at.Index, false)
 	}
+	m.entered(e, m.Device(e.Device))
 	return chat.Result{UID: a.UID, Epoch: a.epoch, Cursor: a.cursor.now(), Queued: a.Waiting()}
 }
 
@@ -163,7 +180,7 @@ func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 
 // renew notes that a device is in use.
 func (m *Model) renew(d *Device) {
-	if d.leaseEnd = m.at.Time + m.settings.lease; m.at.Time-d.seen >= hour {
+	if d.leaseEnd = m.at.Time + m.settings.lease; m.at.Time-d.seen >= m.seenEvery() {
 		d.seen = m.at.Time
 	}
 }
@@ -181,6 +198,9 @@ func (m *Model) closeIdle(c chat.CloseIdle) {
 		if d := m.Device(id); d != nil && m.at.Time-d.seen >= 90*day+hour {
 			m.observer.Met(coverage.IdleDeviceClosed)
 			m.closeDevice(d, chat.DeviceClosed)
+		} else if d != nil && m.isTooOld(d, m.at.Time) {
+			m.observer.Met(coverage.SessionTooOld)
+			m.endDevice(d, "the time limit for sessions")
 		}
 	}
 }

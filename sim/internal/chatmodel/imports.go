@@ -54,6 +54,9 @@ func (m *Model) Unclaimed(a *Account, pos uint64) bool {
 
 // HasCredential says that somebody can log in to the account.
 func (m *Model) HasCredential(a *Account) bool {
+	if a.noPassword.now() {
+		return m.isLinked(a, Now)
+	}
 	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsProgram() || a.program.hasToken(Now))
 }
 

@@ -49,6 +49,8 @@ type Model struct {
 	tokens        []chat.InviteHash
 	ties          []*tie
 	updates       []*update
+	provider      chat.Provider
+	issuer        past[string]
 
 	entries []*entry // by index, from 1; nil: it has no command
 
@@ -164,6 +166,9 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	d := m.Device(e.Device)
 	_, login := e.Command.(chat.Login)
+	if _, signIn := e.Command.(chat.SignIn); signIn {
+		login = true
+	}
 	_, logout := e.Command.(chat.Logout)
 	_, unsubscribe := e.Command.(chat.Unsubscribe)
 	if d != nil {
@@ -172,6 +177,8 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	switch {
 	case d != nil && d.fenced.now() && !login && !logout && !unsubscribe:
 		return refusal(chat.Fenced)
+	case e.hasWrongWay():
+		r = refusal(chat.BadProof)
 	case forAdministrators(e.Command) && !d.Account.Admin():
 		r = refusal(chat.NotAdmin)
 	default:
@@ -190,7 +197,7 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset,
-		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken, chat.Offboard:
+		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken, chat.Offboard, chat.Unlink, chat.ResetFactors:
 		return true
 	}
 	return false
@@ -205,13 +212,16 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.signup(e, d, c)
 	case chat.Login:
 		return m.login(e, d, c)
+	case chat.SignIn, chat.Prove, chat.ApproveDevice, chat.CreateSinglePassword, chat.CreateRescue, chat.AddFactor, chat.RemoveFactor, chat.ResetFactors,
+		chat.SetProvider, chat.LinkProvider, chat.Unlink, chat.SetClaimAddress, chat.EndProviderSession, chat.Refreshed:
+		return m.signInCommand(e, d, c)
 	case chat.Logout:
 		m.closeDevice(d, chat.LoggedOut)
 	case chat.Passwd:
 		return m.passwd(e, d, c)
 	case chat.DeleteAccount:
-		if m.passwordChanged(e, by) {
-			return refusal(chat.Retry)
+		if code := m.refuseHolder(e, d); code != chat.OK {
+			return refusal(code)
 		}
 		r := m.deleteAccount(by)
 		if c.Erase {

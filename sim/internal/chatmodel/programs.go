@@ -216,6 +216,8 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 func (m *Model) setPassword(by *Account, name string) chat.Result {
 	if a := m.Named(name, Now); a != nil && a != by && a.IsProgram() {
 		return refusal(chat.IsBot)
+	} else if a != by && m.Subject(a) != "" {
+		return refusal(chat.CompanySignIn)
 	}
 	return m.manage(by, name, m.resetPassword)
 }

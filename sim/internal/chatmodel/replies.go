@@ -194,17 +194,21 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
 		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
+		(r.Factors == nil) != (want.factors == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
 		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
 	case r.Identity != nil:
 		i := r.Identity
-		return differ(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest, i.Bot}, *want.identity, fields)
+		return differ(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest, i.Bot,
+			i.Linked, i.MustLink, i.NoPassword, i.MustEnrol}, *want.identity, fields)
 	case r.Listing != nil:
 		return cmp.Or(listsDiffer(r.Listing.Conversations, want.listing.Conversations, m.summaryText),
 			listsDiffer(r.Listing.Members, want.listing.Members, fields), differ(r.Listing.More, want.listing.More, moreText),
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
+	case r.Factors != nil:
+		return differ(fields(r.Factors), fields(want.factors), fields)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:

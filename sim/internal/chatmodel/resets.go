@@ -20,6 +20,19 @@ type resetLink struct {
 }
 
 func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
+	r := m.refuseLink(by, c, 30*day)
+	switch a := m.Account(r.UID); {
+	case r.Code != chat.OK:
+	case m.isLinked(a, Now):
+		return refusal(chat.CompanySignIn)
+	default:
+		a.reset.set(m.at.Index, resetLink{c.Hash, by, m.at.Time + c.LifeNs})
+	}
+	return r
+}
+
+// refuseLink is the result of making a reset link or a rescue link.
+func (m *Model) refuseLink(by *Account, c chat.CreateReset, longest int64) chat.Result {
 	r := m.manage(by, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
@@ -27,12 +40,11 @@ func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
 		return refusal(chat.NoPasswords)
 	case a.IsProgram():
 		return refusal(chat.IsBot)
-	case c.Hash == chat.InviteHash{}, c.LifeNs < 1, c.LifeNs > 30*day, c.LifeNs > 7*day && !m.Unclaimed(a, Now):
+	case c.Hash == chat.InviteHash{}, c.LifeNs < 1, c.LifeNs > longest, c.LifeNs > 7*day && !m.Unclaimed(a, Now):
 		return refusal(chat.BadReset)
 	case a.Suspended:
 		return refusal(chat.Suspended)
 	default:
-		a.reset.set(m.at.Index, resetLink{c.Hash, by, m.at.Time + c.LifeNs})
 		r.Recreated = a.recreated
 	}
 	return r
@@ -47,15 +59,14 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	case d != nil:
 		return refusal(chat.DeviceInUse)
 	}
+	if r := m.refuseEntry(e, a); r.Code != chat.OK {
+		return r
+	}
 	m.observer.Met(coverage.ResetLinkUsed)
 	m.metIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
 	m.newPassword(a)
-	for _, other := range a.Devices {
-		m.endDevice(other, "a password reset")
-	}
-	login := *e
-	login.Evidence.Version = a.password
-	return m.login(&login, nil, chat.Login{Name: c.Name, Label: c.Label})
+	m.endAllDevices(a, "a password reset")
+	return m.enter(e, nil, a, chat.Login{Label: c.Label})
 }
 
 // endResets ends the links that an account has made and, with own, the one for itself.
@@ -103,7 +114,16 @@ func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Re
 			m.endDevice(d, ender)
 		}
 	}
+	if c.All || len(m.want.closed) > 0 {
+		a.endGrants()
+	}
 	return r
+}
+
+func (m *Model) endAllDevices(a *Account, by string) {
+	for _, d := range a.Devices {
+		m.endDevice(d, by)
+	}
 }
 
 // endDevice closes a device, and tells its feed who did that.
@@ -172,6 +192,7 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos), Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
 			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos),
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
+		m.showSignIn(&want[len(want)-1], a, pos)
 		for _, f := range m.files {
 			want[len(want)-1].FileBytes += when(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
 		}

@@ -21,7 +21,7 @@ type settings struct {
 	pageMessages past[int]
 
 	sendRate, maxBody, maxQueue, maxDevices int
-	lease                                   int64
+	lease, sessionIdle, sessionMax          int64
 
 	limits map[string]int          // those of docs/operating/limits.md
 	texts  map[string]past[string] // all settings, as administrators are shown them
@@ -85,6 +85,16 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		if c.Value != "off" && len(c.Value) != 62 {
 			return refusal(chat.BadSetting)
 		}
+	case "company-sign-in":
+		if code := when(c.Value == "required", m.refuseRequirement()); code != chat.OK {
+			return refusal(code)
+		}
+	case "second-factor":
+	case "session-idle":
+		m.setSessionIdle(period(c.Value))
+	case "session-max":
+		s.sessionMax = period(c.Value)
+		m.beginAges()
 	case "login-policy":
 		m.setPolicy(c.Value == "multi")
 	case "registration":

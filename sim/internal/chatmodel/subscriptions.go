@@ -94,6 +94,7 @@ func (m *Model) notifyCommand(d *Device, cmd chat.Command) chat.Result {
 }
 
 func (m *Model) confirmRestore(c chat.ConfirmRestore) {
+	m.provider.Epoch = c.Epoch
 	m.setBucket(chat.SetBucket{URL: m.Bucket(Now).URL, Epoch: c.Epoch})
 	if m.PushKey(Now) != (chat.PushKey{}) {
 		m.push.epoch.set(m.at.Index, c.Epoch)

@@ -65,9 +65,15 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 		uid := l.outcome.Result.UID
 		l.passwords[uid] = append(l.passwords[uid], Password{NewPassword(d.ID, req.DSeq), at})
 		return
+	case chat.SignIn, chat.LinkProvider, chat.AddFactor:
+		if list := l.passwords[d.UID]; k.wayAt(at) == chat.ByProvider && (len(list) == 0 || list[len(list)-1].Text != "") {
+			l.passwords[d.UID] = append(list, Password{"", at})
+		}
+		return
 	}
 	k.Looked(ofAccounts)
-	if list := l.passwords[d.UID]; len(list) > 0 {
+	instead := []chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByFreshProof, chat.BySinglePassword} // see the checker "sign-in"
+	if list := l.passwords[d.UID]; len(list) > 0 && !slices.Contains(instead, k.wayAt(at)) {
 		if right := list[len(list)-1]; right.Text == "" || !slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {
 			k.fail(ofAccounts, "entry %d, %s of device %s, succeeds without the password that entry %d has set", at, describe.Command(req.Command), describe.Device(d.ID), right.since)
 		}
@@ -98,19 +104,19 @@ func (k *Checks) IdleDevice(deserted raft.Index) string {
 	return ""
 }
 
-// IsLogin says that a command opens a device: a signup, a login or the use of a reset link.
+// IsLogin says that a command opens a device: a signup, a login, a sign-in or the use of a reset link.
 func IsLogin(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Signup, chat.Login, chat.UseReset:
+	case chat.Signup, chat.Login, chat.UseReset, chat.SignIn:
 		return true
 	}
 	return false
 }
 
-// NeedsSecret says that a command goes with a password.
+// NeedsSecret says that a command goes with a password or another proof.
 func NeedsSecret(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount, chat.ResetPassword, chat.UseReset:
+	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount, chat.ResetPassword, chat.UseReset, chat.SignIn, chat.Prove, chat.LinkProvider, chat.AddFactor:
 		return true
 	}
 	return false

@@ -23,7 +23,7 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 		l.passwords[uid] = append(l.passwords[uid], Password{c.Hash[len(OperatorSalt):], e.Index})
 		call.Kind, call.Name = lin.AdminReset, c.Name
 	case chat.Set, chat.Suspend, chat.Resume, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite,
-		chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard:
+		chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard, chat.Unlink:
 		call = describe.Call(c)
 		call.Dev, call.Dseq = lin.Operator, seq
 	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport:
@@ -46,6 +46,9 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 // settingChanged demands that a Set shows in the settings, and that those set before stay.
 func (k *Checks) settingChanged(a Applied) {
 	l := &k.Ledger
+	if _, ok := unwrapped(a.Command).(chat.SetProvider); ok {
+		l.Settings["company-sign-in"] = l.Model.Setting("company-sign-in")
+	}
 	c, ok := unwrapped(a.Command).(chat.Set)
 	if !ok || a.Outcome.Result.Code != chat.OK {
 		return

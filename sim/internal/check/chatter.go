@@ -73,7 +73,7 @@ func (k *Checks) chatters(step view.Step) {
 		k.flooded()
 	}
 	switch in.(type) {
-	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed:
+	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed, replica.ProofChecked, replica.RefreshDone:
 		l.acts.n++
 	}
 	for i := range s.Out.Sends {

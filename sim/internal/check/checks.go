@@ -11,6 +11,7 @@ import (
 	"parley/core/row"
 	"parley/core/session"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
@@ -53,9 +54,11 @@ type Checks struct {
 	files       filesCheck
 	notify      *notifyCheck // nil: the world has no notifications
 	erasure     erasureCheck
-	workspaces  []*chatmodel.Workspace // that importers have been given. They outlast a restore
-	posts       []replica.Post         // that servers have been given. So do these
-	rewinding   bool                   // entries are committed anew after a restore or a rollback, and the disks are not those of that time
+	signIn      *signInCheck
+	workspaces  []*chatmodel.Workspace      // that importers have been given. They outlast a restore
+	posts       []replica.Post              // that servers have been given. So do these
+	shown       map[shownWith]*proofs.Proof // and these
+	rewinding   bool                        // entries are committed anew after a restore or a rollback, and the disks are not those of that time
 	contact     [plan.MaxMachines + 1]contact
 	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
 	timed       time.Duration                       // when the checker "latency" looked last
@@ -70,15 +73,15 @@ type Counts struct {
 
 // New returns the checkers of a world that has not begun.
 func New(w view.World, found Findings) *Checks {
-	k := &Checks{w: w, found: found, names: Names(), Counts: &Counts{Looks: make([]uint64, len(checkers))}}
+	k := &Checks{w: w, found: found, names: Names(), shown: map[shownWith]*proofs.Proof{}, Counts: &Counts{Looks: make([]uint64, len(checkers))}}
 	k.reset()
 	return k
 }
 
-// reset forgets all but the counts, the workspaces and the posts.
+// reset forgets all but the counts, the workspaces, the posts and the proofs.
 func (k *Checks) reset() {
 	p := k.w.Plan()
-	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces, posts: k.posts,
+	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces, posts: k.posts, shown: k.shown,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
 		Ledger: newLedger(k), attempts: map[commandID]attempts{},
 		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},

@@ -3,6 +3,7 @@ package check
 import (
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/timing"
@@ -64,6 +65,9 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 		if w.Plan().Knobs.MaxUncommitted != 0 { // each offer may find the leader's log full
 			limit += relayWaits
 		}
+	}
+	if c.Way == chat.ByProvider {
+		limit += timing.ProviderTimeout
 	}
 	if c.Query != nil {
 		limit += time.Duration(2*w.Clients()) * 4 * timing.LongestRead

@@ -146,6 +146,8 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 			d.Token = session.Token(c.Token)
 		case chat.Login:
 			d.Token = session.Token(c.Token)
+		case chat.SignIn:
+			d.Token = session.Token(c.Token)
 		case chat.UseReset:
 			d.Token = session.Token(c.Token)
 		}
@@ -172,7 +174,7 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	if IsLogin(req.Command) {
 		d.UID = result.UID
 	}
-	if login, ok := req.Command.(chat.Login); ok && login.Takeover && l.Chat.Settings().MultiLogin && len(l.outcome.Closed) > 0 {
+	if _, reset := req.Command.(chat.UseReset); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin && len(l.outcome.Closed) > 0 {
 		l.replaced = append(l.replaced, Replacement{New: d.ID, Old: session.DeviceID(l.outcome.Closed[0])})
 	}
 }

@@ -45,6 +45,7 @@ var checkers = [...]func() Checker{
 	importsChecker,
 	programsChecker,
 	porcupineChecker,
+	signInChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
 )
 
 // Cluster is what the crowd needs of a world. Servers are named by any number: it picks one of those that are up.
@@ -44,7 +45,8 @@ type Order struct {
 	Command chat.Command
 	Query   replica.Query
 	Invite  chat.InviteHash
-	Token   chat.Token // if not zero, the command is a first contact with this token, whoever has the device's id
+	Token   chat.Token    // if not zero, the command is a first contact with this token, whoever has the device's id
+	Proof   *proofs.Proof // nil: the one that the account takes
 }
 
 // TokenOf is the token of a device that the crowd has made.

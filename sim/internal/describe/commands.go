@@ -19,6 +19,8 @@ func Command(c chat.Command) string {
 			return fmt.Sprintf("log in %q, taking over", c.Name)
 		}
 		return fmt.Sprintf("log in %q", c.Name)
+	case chat.SignIn:
+		return fmt.Sprintf("sign in %q without a password%s", c.Name, either(c.Takeover, ", taking over", ""))
 	case chat.Logout:
 		return "log out"
 	case chat.Passwd:

@@ -56,6 +56,10 @@ func Input(in replica.Input) string {
 		return fmt.Sprintf("%d bytes are free", in.Free)
 	case replica.Scrubbed:
 		return fmt.Sprintf("its store looked at itself: %v", in.Verdict)
+	case replica.ProofChecked:
+		return "has checked a proof" + either(in.Proof.Refusal == "", "", ": "+string(in.Proof.Refusal))
+	case replica.RefreshDone:
+		return "hears of a refresh token: " + either(in.Revoked, "it is revoked", either(in.Trouble == "", "it is good", in.Trouble))
 	case replica.Verified, replica.Hashed:
 		return "a password is done"
 	case replica.FilesDisk:

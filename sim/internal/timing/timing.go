@@ -40,3 +40,6 @@ const HungDiskLimit = (LongestTimeout + 5*ElectionBase) * (1_000_000 + MaxDriftP
 
 // WallClockStart is the wall clock's reading when a world begins, in Unix milliseconds.
 const WallClockStart = 1_767_225_600_000
+
+// ProviderTimeout is how long a shell waits for the company's provider.
+const ProviderTimeout = 400 * time.Millisecond

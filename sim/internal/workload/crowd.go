@@ -12,10 +12,12 @@ const doCrowd plan.OpKind = "crowd"
 
 const crowdCommands = 150
 
+func countOps(w *world.World, kind plan.OpKind) int {
+	return len(slices.DeleteFunc(slices.Clone(w.Plan.Ops), func(op plan.Op) bool { return op.Kind != kind }))
+}
+
 func crowdFeature() world.Feature {
-	size := func(w *world.World) int {
-		return len(slices.DeleteFunc(slices.Clone(w.Plan.Ops), func(op plan.Op) bool { return op.Kind != doCrowd }))
-	}
+	size := func(w *world.World) int { return countOps(w, doCrowd) }
 	return world.Feature{
 		Name:     "crowd",
 		Mix:      addCrowd,

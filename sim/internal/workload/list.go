@@ -61,6 +61,8 @@ func Features() []world.Feature {
 		jobsFeature(),
 		optionsFeature(),
 		departuresFeature(),
+		signInFeature(),
+		world.ProviderFaults(),
 	}
 }
 

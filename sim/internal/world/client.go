@@ -11,6 +11,7 @@ import (
 	"parley/core/watch"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/proofs"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -93,18 +94,23 @@ func (c *Client) abandon(why string) {
 	}
 }
 
+func (c *Client) drawDevice(nth uint64) identity {
+	dev := identity{count: nth}
+	for i := range 4 {
+		x := c.World.dice.Draw(clockPurpose, uint64(c.Number)<<32|1<<63, nth<<8|uint64(i))
+		binary.BigEndian.PutUint64(dev.token[8*i:], x)
+		if i < 2 {
+			binary.BigEndian.PutUint64(dev.id[8*i:], plan.Mix(x))
+		}
+	}
+	return dev
+}
+
 // newDevice draws another identity; nothing of the old one is of use.
 func (c *Client) newDevice() {
 	c.abandon("device given up")
 	c.endFeed("device given up")
-	c.dev.count++
-	for i := range 4 {
-		x := c.World.dice.Draw(clockPurpose, uint64(c.Number)<<32|1<<63, c.dev.count<<8|uint64(i))
-		binary.BigEndian.PutUint64(c.dev.token[8*i:], x)
-		if i < 2 {
-			binary.BigEndian.PutUint64(c.dev.id[8*i:], plan.Mix(x))
-		}
-	}
+	c.dev = c.drawDevice(c.dev.count + 1)
 	if c.box.Pos.Epoch != c.World.epoch && c.World.epoch > 1 || c.World.wentBack {
 		c.box.Pos = session.Pos{}
 	}
@@ -341,7 +347,7 @@ func (c *Client) send(s *session.ClientSend) {
 		})
 		return
 	}
-	typed := c.typed(&in)
+	typed := c.typed(&in, nil)
 	t.toServer(func() replica.Input {
 		if in.Secret {
 			t.server.passwords[call{in.Conn, in.ID}] = typed
@@ -405,15 +411,20 @@ func (c *Client) answered(t *stream, r replica.Reply) {
 	}})
 }
 
-// typed is what a person types for a call: the right password or, after DoMistype, the one before.
-func (c *Client) typed(in *replica.Call) passwords {
-	if !in.Secret {
+// typed is what a person types for a call: the right password or, after DoMistype, the one before. It also puts a proof into
+// the call: the given one, or else the one that the account takes.
+func (c *Client) typed(in *replica.Call, proof *proofs.Proof) passwords {
+	if !in.Secret && proof == nil {
 		return passwords{}
 	}
-	list, p := c.World.Checks.Ledger.PasswordsFor(in), passwords{"wrong", check.NewPassword(in.Device, in.DSeq)}
+	list, p := c.World.Checks.Ledger.PasswordsFor(in), passwords{old: "wrong", new: check.NewPassword(in.Device, in.DSeq)}
 	if n := len(list) - int(bit(c.Mistypes)); n > 0 {
 		p.old = list[n-1].Text
 	}
+	if proof == nil {
+		proof = c.World.usualProof(in)
+	}
+	c.World.show(in, proof, &p)
 	return p
 }
 

@@ -435,7 +435,7 @@ func (c *Client) aside(place int, in replica.Call) {
 	c.World.stats.Repeats++
 	t.toServer(func() replica.Input {
 		if in.Secret {
-			t.server.passwords[call{in.Conn, in.ID}] = c.typed(&in)
+			t.server.passwords[call{in.Conn, in.ID}] = c.typed(&in, nil)
 		}
 		in.Date = t.server.date()
 		return replica.Calls{List: []replica.Call{in}}

@@ -122,6 +122,11 @@ func (c *Client) UseReset(account int, code chat.InviteHash) {
 	c.resetCode, c.resets = code, true
 }
 
+// IsIdle says that the person is signed in, and has not gone on to something else.
+func (c *Client) IsIdle() bool {
+	return c.member && !c.finished && !c.asking && !c.resting && !c.entering && len(c.ops) == 0
+}
+
 // Device returns the id and the token of the client's present device.
 func (c *Client) Device() (session.DeviceID, session.Token) { return c.dev.id, c.dev.token }
 
@@ -200,6 +205,9 @@ func (c *Client) enter() {
 	}
 	label := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
 	var cmd chat.Command = chat.Login{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}
+	if in := (chat.SignIn{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}); c.World.model().NeedsNoPassword(in) {
+		cmd = in
+	}
 	if c.signup && !c.relogin {
 		cmd = chat.Signup{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
 	}
@@ -256,6 +264,8 @@ func (c *Client) entered(code string) {
 	case string(chat.Fenced): // what the machine held back while it was stopped
 		c.relogin, c.takeover = was, true
 	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse), string(chat.NoSuchReset):
+	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted), string(chat.CompanySignIn),
+		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next try has a new proof
 	default:
 		c.World.fail("client", "c%d: login answered with %q", c.Number, code)
 		return

@@ -27,10 +27,25 @@ type crowdCluster struct {
 
 // RunCrowd lets a crowd give so many commands to a cluster without clients.
 func (w *World) RunCrowd(commands int) {
+	w.withCrowd("a crowd tries the rules of the chat", func() {
+		crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
+			crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(), All: w.Plan.AllRules})
+		if w.Plan.HasErasure() && w.failure == nil { // a server with rows from a snapshot deletes no files until enough others confirm these
+			for _, s := range w.standing() {
+				s.start()
+			}
+			w.crowd.slowReads = false
+			w.settleErasure()
+		}
+	})
+}
+
+// withCrowd restarts a majority of the voters for a crowd, unless a server is damaged.
+func (w *World) withCrowd(deed string, run func()) {
 	if slices.ContainsFunc(w.Servers, w.atlas.damaged) {
 		return
 	}
-	w.announce("a crowd tries the rules of the chat")
+	w.announce("%s", deed)
 	knobs := w.Plan.Knobs
 	defer func() { w.Plan.Knobs, w.crowd = knobs, nil }()
 	w.Plan.Knobs, w.crowd = plainReplicas(&knobs), &crowdCluster{w: w, r: w.Roll("crowd", 0)}
@@ -43,15 +58,7 @@ func (w *World) RunCrowd(commands int) {
 	for _, s := range voters[:min(len(voters), len(w.Checks.Members().Voters)/2+1)] {
 		s.start()
 	}
-	crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
-		crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(), All: w.Plan.AllRules})
-	if w.Plan.HasErasure() && w.failure == nil { // a server with rows from a snapshot deletes no files until enough others confirm these
-		for _, s := range w.standing() {
-			s.start()
-		}
-		w.crowd.slowReads = false
-		w.settleErasure()
-	}
+	run()
 }
 
 func (c *crowdCluster) Over() bool { return c.w.failure != nil }
@@ -76,10 +83,10 @@ func (c *crowdCluster) leader() *Server {
 }
 
 // give makes calls of orders. Devices go on with the number that the log expects, and type the password in force.
-func (c *crowdCluster) give(s *Server, orders []crowd.Order) {
-	w, calls, given := c.w, make([]replica.Call, len(orders)), map[chat.DeviceID]uint64{}
+func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
+	w, calls, typed, given := c.w, make([]replica.Call, len(orders)), make([]passwords, len(orders)), map[chat.DeviceID]uint64{}
 	if len(orders) == 0 || !s.Up || c.Over() {
-		return
+		return nil, nil
 	}
 	for i, o := range orders {
 		w.calls++
@@ -97,11 +104,13 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) {
 		if o.Token != (chat.Token{}) {
 			in.Token, in.DSeq, in.Through = session.Token(o.Token), 1, 0
 		}
-		if in.Secret = w.Plan.Password && check.NeedsSecret(in.Command); in.Secret {
-			s.passwords[call{in.Conn, in.ID}] = (&Client{World: w}).typed(in)
+		in.Secret = w.Plan.Password && check.NeedsSecret(in.Command)
+		if typed[i] = (&Client{World: w}).typed(in, o.Proof); in.Secret {
+			s.passwords[call{in.Conn, in.ID}] = typed[i]
 		}
 	}
 	s.take(replica.Calls{List: calls})
+	return calls, typed
 }
 
 // token is that of the device's first contact.
@@ -113,13 +122,19 @@ func (c *crowdCluster) token(id chat.DeviceID) session.Token {
 }
 
 func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
-	w, lead := c.w, c.leader()
+	lead := c.leader()
 	if lead == nil {
 		return
 	}
 	c.slowReads = c.r.UpTo(2) == 0
 	c.give(c.running(server), queries)
 	c.give(lead, orders)
+	c.await(lead)
+}
+
+// await waits for the results of a round, and looks at the state.
+func (c *crowdCluster) await(lead *Server) {
+	w := c.w
 	w.runUntil(time.Second, func() bool {
 		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
 	})
@@ -180,8 +195,11 @@ func (c *crowdCluster) Settle() {
 	}
 }
 
-func (c *crowdCluster) Restart(server int) {
-	w, s := c.w, c.running(server)
+func (c *crowdCluster) Restart(server int) { c.replace(c.running(server)) }
+
+// replace kills a server, and starts it or another.
+func (c *crowdCluster) replace(s *Server) {
+	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
 	if s.crash(); len(away) > 0 && c.r.UpTo(2) == 0 {
 		s = away[0]

@@ -74,6 +74,7 @@ func (w *World) restore() {
 	w.recover()
 	w.confirmBucket()
 	w.confirmNotifications()
+	w.confirmProvider()
 }
 
 // restoredDisk is that of a founder.

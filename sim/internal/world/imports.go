@@ -317,8 +317,11 @@ func (c *Client) awaitsCredential() bool {
 		c.relogin, c.resetCode, c.resets = false, code, true
 		return false
 	default:
-		r := c.Roll("personal invite", uint64(w.now))
-		w.Servers[r.UpTo(len(w.Servers))].Operate(r, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(30 * check.Day)})
+		r, life := c.Roll("personal invite", uint64(w.now)), check.Day
+		if m.Unclaimed(a, chatmodel.Now) { // and not just unlinked
+			life *= 30
+		}
+		w.Servers[r.UpTo(len(w.Servers))].Operate(r, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(life)})
 		c.pause(100 * time.Millisecond)
 	}
 	return true

@@ -105,6 +105,7 @@ func (w *World) recover() {
 		return
 	}
 	w.settleImports()
+	w.settleSignIns()
 	if !w.runUntil(60*time.Second, func() bool { return w.behind() == "" }) {
 		w.fail("liveness", "a minute after the last command: %s", w.behind())
 		return

@@ -13,6 +13,7 @@ import (
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/crowd"
 	"parley/sim/internal/disk"
+	"parley/sim/internal/proofs"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
@@ -76,7 +77,11 @@ type call struct {
 	id   uint64
 }
 
-type passwords struct{ old, new string }
+// passwords are the secrets that came with a call.
+type passwords struct {
+	old, new string
+	proof    *proofs.Proof
+}
 
 // start begins a life.
 func (s *Server) start() {
@@ -383,6 +388,7 @@ func (s *Server) perform() {
 	if n := out.Scrub; n > 0 {
 		s.later(s.readDelay(), "scrub", func() { s.scrub(n) })
 	}
+	s.checkProofs(out)
 	s.secrets(out)
 	s.fileJobs(out)
 	s.answerTransfers(out)

@@ -6,6 +6,7 @@
 //	network*.go                   links between servers
 //	files*.go                     folders of files, the bucket, uploads and downloads, and what goes wrong with them
 //	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
+//	sign_in.go                    proofs and refreshes in shells, outages of the company's provider, and the deadline of removals
 //	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
 //	imports.go, posts.go          an importer that is killed and begins again, and the senders of webhooks and bots
 //	clocks.go, dice.go            time and random values; identifiers.go has the pool that callers share
@@ -58,6 +59,7 @@ type World struct {
 	operators operators
 	files     worldFiles
 	push      pushServices
+	signIns   signIns
 	importers []*importer
 	posts     []replica.Post // that have keys, for senders to repeat
 

@@ -1,0 +1,203 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Second factors, by core/chat/rules/factors.md. Workloads draw only seeds and passkeys that are valid and new.
+
+// Factors are those of one account.
+type Factors struct {
+	App      Factor // zero: it has none
+	Passkeys []Factor
+	Recovery []string // unused codes
+
+	failures    int
+	lockedUntil int64
+	challenged  uint64 // challenges from before this entry are spent
+}
+
+// Factor is an app or a passkey.
+type Factor struct {
+	ID      uint64
+	Seed    string
+	Passkey chat.Passkey
+	Counter uint64
+
+	added, used int64
+}
+
+// RecoveryCodes splits those of an enrolment.
+func RecoveryCodes(all string) (list []string) {
+	for ; all != ""; all = all[32:] {
+		list = append(list, all[:32])
+	}
+	return list
+}
+
+func isFactor(way chat.Way) bool {
+	return way == chat.ByCode || way == chat.ByRecoveryCode || way == chat.ByPasskey || way == chat.ByNewFactor
+}
+
+func (a *Account) hasFactors(pos uint64) bool { return a.factors.at(pos) != nil }
+
+// Factors returns a copy of the account's.
+func (a *Account) Factors() Factors { return a.factorsAt(Now) }
+
+func (a *Account) factorsAt(pos uint64) (f Factors) {
+	if a.hasFactors(pos) {
+		f = *a.factors.at(pos)
+		f.Passkeys, f.Recovery = slices.Clone(f.Passkeys), slices.Clone(f.Recovery)
+	}
+	return f
+}
+
+func (f Factors) all() []Factor { return append(when(f.App.ID != 0, []Factor{f.App}), f.Passkeys...) }
+
+func (f Factors) passkey(id uint64) int {
+	return slices.IndexFunc(f.Passkeys, func(key Factor) bool { return key.ID == id })
+}
+
+func (m *Model) needsFactor(a *Account, pos uint64) bool {
+	return m.settings.texts["second-factor"].at(pos) == "required" && m.refuseFactors(a, pos) == chat.OK && !m.mustLink(a, pos)
+}
+
+// refuseFactors says why an account can have none.
+func (m *Model) refuseFactors(a *Account, pos uint64) chat.Code {
+	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsProgram(), chat.IsBot), when(m.isLinked(a, pos), chat.CompanySignIn))
+}
+
+func (m *Model) refuseChallenge(a *Account, p chat.Proof) chat.Code {
+	return when(p.Challenge < a.Factors().challenged || p.Challenge >= m.at.Index, chat.ProofSpent)
+}
+
+func (m *Model) refuseEnrolment(a *Account, p chat.Proof) chat.Code {
+	key, codes := p.Factor.Passkey.Key != "", p.Factor.Recovery != ""
+	whole := codes && (key || p.Factor.Seed != "") || a.hasFactors(Now) && p.Factor != chat.NewFactor{}
+	return cmp.Or(p.Refusal, when(p.Way != chat.ByNewFactor || !whole, chat.BadProof), when(key, m.refuseChallenge(a, p)),
+		when(key && len(a.Factors().Passkeys) >= 20, chat.TooManyPasskeys))
+}
+
+func (m *Model) refuseFactor(a *Account, p chat.Proof) chat.Result {
+	switch f := a.Factors(); p.Way {
+	case chat.ByNewFactor:
+		return refusal(cmp.Or(when(a.hasFactors(Now), chat.CodeNeeded), m.refuseFactors(a, Now), m.refuseEnrolment(a, p)))
+	case chat.ByRecoveryCode:
+		return refusal(when(p.Refusal != chat.OK || !slices.Contains(f.Recovery, p.Data), chat.BadCode))
+	case chat.ByPasskey:
+		i := f.passkey(p.Version)
+		copied := i >= 0 && p.Counter != 0 && p.Counter <= f.Passkeys[i].Counter
+		return refusal(cmp.Or(p.Refusal, when(i < 0, chat.BadProof), m.refuseChallenge(a, p), when(copied, chat.BadProof)))
+	}
+	return m.refuseCode(a, p)
+}
+
+// refuseCode counts a wrong one.
+func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
+	const second = int64(time.Second)
+	switch f := a.Factors(); {
+	case f.App.ID == 0:
+		return refusal(chat.BadCode)
+	case p.Version != f.App.ID:
+		return refusal(chat.Retry)
+	case m.at.Time < f.lockedUntil:
+		m.observer.Met(coverage.CodesLocked)
+		return chat.Result{Code: chat.CodesLocked, Seq: uint64((f.lockedUntil-m.at.Time-1)/second + 1)}
+	case p.Refusal != chat.OK:
+		if f.failures++; f.failures >= 5 {
+			f.lockedUntil = m.at.Time + min(day, 30*second<<min(f.failures-5, 12))
+		}
+		a.factors.set(m.at.Index, &f)
+		return refusal(chat.BadCode)
+	case p.Counter <= f.App.Counter:
+		m.observer.Met(coverage.CodeRepeated)
+		return refusal(chat.CodeUsed)
+	}
+	return chat.Result{}
+}
+
+func (m *Model) spendFactor(a *Account, p chat.Proof) {
+	f, added := a.Factors(), Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey, Counter: p.Counter, added: m.at.Date}
+	m.metIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
+	switch f.failures, f.lockedUntil = 0, 0; {
+	case p.Way == chat.ByCode:
+		f.App.Counter, f.App.used = p.Counter, m.at.Date
+	case p.Way == chat.ByRecoveryCode:
+		f.Recovery = slices.DeleteFunc(f.Recovery, func(code string) bool { return code == p.Data })
+	case p.Way == chat.ByPasskey:
+		key := &f.Passkeys[f.passkey(p.Version)]
+		key.Counter, key.used, f.challenged = max(key.Counter, p.Counter), m.at.Date, m.at.Index
+	case added.Seed != "":
+		f.App = added
+	case added.Passkey.Key != "":
+		f.Passkeys, f.challenged = append(f.Passkeys, added), m.at.Index
+	}
+	if p.Factor.Recovery != "" {
+		f.Recovery = RecoveryCodes(p.Factor.Recovery)
+	}
+	a.factors.set(m.at.Index, &f)
+}
+
+func (m *Model) addFactor(e *Entry, d *Device) chat.Code {
+	complies := m.isFresh(d) && m.needsFactor(d.Account, Now)
+	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.refuseUnproved(d)), m.refuseEnrolment(d.Account, e.proof()))
+	if code == chat.OK {
+		m.spendFactor(d.Account, e.proof())
+		d.proof.way = cmp.Or(d.proof.way, chat.ByNewFactor)
+	}
+	return code
+}
+
+func (m *Model) removeFactor(d *Device, c chat.RemoveFactor) chat.Code {
+	a, f := d.Account, d.Account.Factors()
+	had := len(f.all())
+	f.App, f.Passkeys = when(f.App.ID != c.ID, f.App), slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == c.ID })
+	code := cmp.Or(m.refuseUnproved(d), when(len(f.all()) == had, chat.NoSuchFactor), when(had == 1 && m.needsFactor(a, Now), chat.FactorNeeded))
+	if code == chat.OK {
+		a.factors.set(m.at.Index, when(had > 1, &f))
+		a.endGrants()
+		a.endProofs(d)
+	}
+	return code
+}
+
+func (m *Model) resetFactors(d *Device, c chat.ResetFactors) chat.Result {
+	r := m.manage(m.want.caller, c.Name, func(*Account) {})
+	switch a := m.Account(r.UID); {
+	case r.Code != chat.OK:
+	case d != nil && m.refuseUnproved(d) != chat.OK:
+		return refusal(chat.ProofNeeded)
+	case a.hasFactors(Now):
+		r.Discarded, m.want.action = uint64(len(a.Factors().all())), "removed the second factors of "+a.Name
+		a.factors.set(m.at.Index, nil)
+		a.endGrants()
+		a.endProofs(nil)
+	}
+	return r
+}
+
+func (a *Account) listFactors(pos uint64) *chat.FactorList {
+	f := a.factorsAt(pos)
+	list := &chat.FactorList{Recovery: len(f.Recovery)}
+	for _, one := range f.all() {
+		key := one.Passkey
+		list.List = append(list.List, chat.Factor{ID: one.ID, Passkey: key.Key != "", Name: key.Name, Host: key.Host, Credential: key.Credential,
+			Added: one.added, Used: one.used})
+	}
+	return list
+}
+
+// showSignIn adds what administrators see of the ways into an account.
+func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
+	f := a.factorsAt(pos)
+	shown.Linked, shown.Removed = m.isLinked(a, pos), m.isLinked(a, pos) && a.link.at(pos).removed
+	shown.App, shown.Passkeys = f.App.ID != 0, len(f.Passkeys)
+	for _, key := range f.Passkeys {
+		shown.PasskeyHost = key.Passkey.Host
+	}
+}

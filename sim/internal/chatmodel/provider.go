@@ -1,0 +1,272 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Company sign-in, by core/chat/rules/sign-in.md. Workloads draw only valid providers, addresses and names, and no display names.
+
+const byProvider = "your company's sign-in"
+
+// link ties an account to an identity. The zero value is none.
+type link struct {
+	issuer, subject  string
+	matched, removed bool
+	token            uint64 // the entry that brought or last checked its refresh token; 0: it has none
+}
+
+// Provider is the present one, or zero.
+func (m *Model) Provider() chat.Provider { return m.provider }
+
+func (m *Model) isLinked(a *Account, pos uint64) bool {
+	issuer := a.link.at(pos).issuer
+	return issuer != "" && issuer == m.issuer.at(pos) && a.has(pos)
+}
+
+func (m *Model) mustLink(a *Account, pos uint64) bool {
+	return m.settings.texts["company-sign-in"].at(pos) == "required" && !a.IsProgram() && !a.guest.at(pos) && !m.isLinked(a, pos)
+}
+
+// Subject is who an account is at the present provider, or empty. The account may be nil.
+func (m *Model) Subject(a *Account) string {
+	if a == nil || !m.isLinked(a, Now) {
+		return ""
+	}
+	return a.link.now().subject
+}
+
+// HasRefreshToken says that the leader has one to check the account with.
+func (a *Account) HasRefreshToken() bool { return a.link.now().token != 0 && a.Lives() }
+
+func (m *Model) linkedTo(subject string) *Account {
+	return first(m.accounts, func(a *Account) bool { return m.Subject(a) == subject })
+}
+
+func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.Result) {
+	switch c := cmd.(type) {
+	case chat.SetProvider:
+		r.Code = m.setProvider(c.Provider)
+	case chat.LinkProvider:
+		return m.linkProvider(e, d)
+	case chat.Unlink:
+		return m.manage(m.want.caller, c.Name, m.unlink)
+	case chat.SetClaimAddress:
+		if a := m.Account(c.Account); a != nil && m.Unclaimed(a, Now) {
+			a.address = c.Address
+		}
+	case chat.EndProviderSession:
+		return m.logOutAtProvider(c)
+	case chat.Refreshed:
+		return m.refreshed(c)
+	}
+	return r
+}
+
+func (m *Model) setProvider(p chat.Provider) chat.Code {
+	was := m.provider
+	sameClient := p.Issuer == was.Issuer && p.ClientID == was.ClientID
+	if p.Version = was.Version; sameClient {
+		p.Epoch = was.Epoch
+	}
+	if same := fields(&p) == fields(&was); same || !m.settings.passwords {
+		return when(!same, chat.NoPasswords)
+	}
+	for _, a := range when(!sameClient, m.accounts) {
+		m.dropToken(a, false)
+	}
+	if p.Issuer != was.Issuer {
+		m.settings.show(m.at.Index, "company-sign-in", "optional")
+	}
+	p.Version = m.at.Index
+	m.provider, m.want.action = p, cmp.Or(when(p.Issuer == "", "turned"), "set")+" company sign-in"
+	m.issuer.set(m.at.Index, p.Issuer)
+	m.beginAges()
+	return chat.OK
+}
+
+// refuseRequirement is for the setting company-sign-in.
+func (m *Model) refuseRequirement() chat.Code {
+	tried := first(m.accounts, func(a *Account) bool { return a.isWarned() && m.isLinked(a, Now) && !a.link.now().removed })
+	return when(m.Setting("company-sign-in") != "required", cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
+}
+
+func (m *Model) matches(c chat.Claims) bool {
+	p := &m.provider
+	return p.Everybody || slices.Contains(p.Domains, c.Domain) || count(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) }) > 0
+}
+
+func (m *Model) passes(c chat.Claims) bool {
+	return m.matches(c) || len(m.provider.Domains)+len(m.provider.Groups) == 0
+}
+
+func (m *Model) notAdmitted(c chat.Claims) chat.Result {
+	return chat.Result{Code: chat.NotAdmitted, Label: when(len(m.provider.Domains) > 0 && c.Domain == "", "unverified")}
+}
+
+func (m *Model) refuseClaims(p chat.Proof) chat.Code {
+	return cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(p.Way != chat.ByProvider, chat.BadProof), p.Refusal,
+		when(p.Version != m.provider.Version, chat.ProofSpent), when(p.Claims.Subject == "", chat.BadProof))
+}
+
+func (m *Model) refuseIdentity(a *Account, c chat.Claims) chat.Code {
+	return cmp.Or(when(m.Subject(a) != c.Subject, chat.OtherIdentity), when(a.link.now().matched && !m.passes(c), chat.NotAdmitted))
+}
+
+// admission finds the account for an identity that is not linked, or nil for a new one. It also gives the invite that is used up.
+func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invite, chat.Result) {
+	if a := first(m.accounts, func(a *Account) bool { return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires }); a != nil {
+		return a, nil, refusal(m.tooWeak(a, chat.ByPassword))
+	}
+	v, waiting := m.openInvite(code), filter(m.accounts, func(a *Account) bool { return a.Lives() && a.address != "" && a.address == c.Address })
+	switch {
+	case code != chat.InviteHash{} && v == nil:
+		return nil, nil, refusal(chat.NoSuchInvite)
+	case len(waiting) == 1 && (v != nil || m.passes(c)):
+		return waiting[0], when(!m.passes(c), v), chat.Result{}
+	case v == nil && !m.matches(c):
+		return nil, nil, m.notAdmitted(c)
+	}
+	return nil, v, refusal(when(m.settings.registration == "closed", chat.RegistrationClosed))
+}
+
+func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
+	claims := e.proof().Claims
+	a, v, r := m.admission(claims, e.Evidence.Invite)
+	if r = cmp.Or(r, refusal(when(d != nil, chat.DeviceInUse)), refusal(when(a != nil && a.Suspended, chat.Suspended))); r.Code != chat.OK {
+		return r
+	}
+	if v != nil {
+		v.uses.set(m.at.Index, v.uses.now()-1)
+	}
+	if a == nil {
+		a = m.addNewcomer(cmp.Or(c.Name, claims.Username), cmp.Or(v, &invite{}))
+	} else {
+		m.observer.Met(cmp.Or(when(a.HadReset(e.Evidence.Invite, Now), coverage.LinkedByInvite), coverage.ClaimedByAddress))
+		m.newPassword(a)
+		m.endAllDevices(a, byProvider)
+		m.want.action = "claimed the account"
+	}
+	m.link(a, claims.Subject)
+	r = m.enter(e, nil, a, chat.Login(c))
+	r.Label, r.Sent = a.Name, a.since == m.at.Index
+	return r
+}
+
+func (m *Model) addNewcomer(wish string, v *invite) *Account {
+	name := wish
+	for n := 2; m.Named(name, Now) != nil; n++ {
+		name = fmt.Sprint(wish, n)
+	}
+	m.observer.Met(coverage.JoinedByProvider)
+	a := m.addAccount(name)
+	m.setRole(a, v.admin, v.guest)
+	m.joinAsNewcomer(a)
+	return a
+}
+
+func (m *Model) link(a *Account, subject string) {
+	m.setCredential(a, false)
+	a.factors.set(m.at.Index, nil)
+	a.reset.set(m.at.Index, resetLink{})
+	a.link.set(m.at.Index, link{issuer: m.provider.Issuer, subject: subject})
+	for _, d := range a.Devices {
+		d.signedIn = m.at.Time
+	}
+}
+
+func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
+	a, p := d.Account, e.proof()
+	switch code := cmp.Or(when(a.IsProgram(), chat.IsBot), when(!m.isFresh(d), chat.ProofNeeded), m.refuseClaims(p)); {
+	case code != chat.OK:
+		return refusal(code)
+	case m.isLinked(a, Now):
+		return m.prove(e, d)
+	case m.linkedTo(p.Claims.Subject) != nil:
+		return refusal(chat.OtherIdentity)
+	case !m.passes(p.Claims):
+		return m.notAdmitted(p.Claims)
+	}
+	m.link(a, p.Claims.Subject)
+	m.entered(e, d)
+	m.want.action = "linked the account"
+	return chat.Result{}
+}
+
+func (m *Model) unlink(a *Account) {
+	if a.link.now().issuer == "" {
+		return
+	}
+	ender := "an operator"
+	if by := m.want.caller; by != nil {
+		ender = "the administrator " + by.Name
+	}
+	m.newPassword(a)
+	m.setCredential(a, false)
+	m.endAllDevices(a, ender)
+	m.want.action = "unlinked " + a.Name
+}
+
+// confirmLink notes that the provider has accepted the person. With a token, refreshes that are under way count no more.
+func (m *Model) confirmLink(a *Account, c chat.Claims, token bool) {
+	l := a.link.now()
+	l.matched, l.removed, l.token = l.matched || c.Subject != "" && m.matches(c), false, max(l.token, when(token, m.at.Index))
+	a.link.set(m.at.Index, l)
+}
+
+func (m *Model) dropToken(a *Account, removed bool) {
+	l := a.link.now()
+	l.token, l.removed = 0, l.removed || removed
+	a.link.set(m.at.Index, l)
+}
+
+func (m *Model) refreshed(c chat.Refreshed) chat.Result {
+	a, why := m.Account(c.Account), "was removed there, or the session there has ended"
+	c.Claims.Subject = when(c.Version == m.provider.Version, c.Claims.Subject)
+	switch {
+	case !a.HasRefreshToken() || a.link.now().token != c.TokenVersion:
+		m.observer.Met(coverage.RefreshOvertaken)
+		return chat.Result{}
+	case c.Revoked:
+	case c.Claims.Subject != "" && m.refuseIdentity(a, c.Claims) != chat.OK:
+		why = "is no longer in an allowed domain or group"
+	default:
+		m.confirmLink(a, c.Claims, true)
+		return chat.Result{}
+	}
+	m.observer.Met(coverage.RemovedAtProvider)
+	m.dropToken(a, true)
+	m.endAllDevices(a, byProvider)
+	a.endGrants()
+	m.endInvitesOf(a)
+	m.endResets(a, true)
+	if m.at.Date = c.Date; first(m.accounts, (*Account).isWarned) == nil {
+		return chat.Result{}
+	}
+	return m.tellAdministrators(fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+
+		"If %[1]s has left, hand over rooms, webhooks and bots with `parley user offboard %[1]s`, or under Administration in the page. "+
+		"Otherwise %[1]s can sign in again.", a.Name, why))
+}
+
+func (m *Model) logOutAtProvider(c chat.EndProviderSession) (r chat.Result) {
+	r.Code = m.refuseClaims(chat.Proof{Way: chat.ByProvider, Version: c.Version, Claims: chat.Claims{Subject: c.Subject + c.Session}})
+	ends := func(p proof) bool { return p.issuedAt <= c.IssuedAt && cmp.Or(c.Session, p.session) == p.session }
+	for _, a := range when(r.Code == chat.OK, m.accounts) {
+		if !m.isLinked(a, Now) || cmp.Or(c.Subject, m.Subject(a)) != m.Subject(a) {
+			continue
+		}
+		for _, d := range filter(a.Devices, func(d *Device) bool { return ends(d.proof) }) {
+			m.observer.Met(coverage.ProviderLogout)
+			r.Discarded += when(!d.fenced.now(), uint64(1))
+			m.endDevice(d, byProvider)
+		}
+		for _, way := range []chat.Way{chat.ByApproval, chat.BySinglePassword} {
+			a.grants[way] = when(!ends(a.grants[way].proof), a.grants[way])
+		}
+	}
+	return r
+}

@@ -1,0 +1,288 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// The ways into an account, fresh proofs and grants, by core/chat/rules/sign-in.md. The model believes an entry's evidence. The checker
+// "sign-in" does not.
+
+const freshFor = hour / 6
+
+// proof is how a device has last shown who uses it, or the device that has made a grant.
+type proof struct {
+	way        chat.Way
+	session    string
+	issuedAt   int64
+	freshUntil int64
+}
+
+// grant is an approval, a single-use password or a rescue link. The zero value is none.
+type grant struct {
+	proof
+	hash    chat.InviteHash
+	entry   uint64
+	expires int64
+}
+
+// ApprovalHash is what a grant keeps of a terminal's token, or of its code.
+func ApprovalHash(token []byte) (hash chat.InviteHash) {
+	copy(hash[:10], token)
+	return hash
+}
+
+// Grant is the secret of the account's grant for a way, or zero. The account may be nil.
+func (a *Account) Grant(way chat.Way) chat.InviteHash {
+	if a == nil || int(way) >= len(a.grants) {
+		return chat.InviteHash{}
+	}
+	return a.grants[way].hash
+}
+
+func (a *Account) endGrants() {
+	a.grants[chat.ByApproval], a.grants[chat.BySinglePassword] = grant{}, grant{}
+}
+
+func (m *Model) hasGrant(a *Account, way chat.Way) bool { return m.at.Time < a.grants[way].expires }
+
+// WasGuest says that the account was one after an entry, or until that has deleted it.
+func (a *Account) WasGuest(pos uint64) bool { return a.guest.at(pos - when(a.until == pos, uint64(1))) }
+
+// HadReset says that the account had a reset link with this code at a position.
+func (a *Account) HadReset(code chat.InviteHash, pos uint64) bool {
+	return code != chat.InviteHash{} && a.reset.at(pos).hash == code
+}
+
+func (e *Entry) proof() chat.Proof {
+	if e.Evidence.Proof == nil {
+		return chat.Proof{}
+	}
+	return *e.Evidence.Proof
+}
+
+// hasWrongWay says that a command came with a proof that it does not take.
+func (e *Entry) hasWrongWay() bool {
+	var takes []chat.Way
+	switch e.Command.(type) {
+	case chat.Signup, chat.AddFactor:
+		takes = []chat.Way{chat.ByNewFactor}
+	case chat.Login:
+		takes = []chat.Way{chat.ByCode, chat.ByRecoveryCode, chat.ByNewFactor, chat.BySinglePassword}
+	case chat.UseReset:
+		takes = []chat.Way{chat.ByCode, chat.ByRecoveryCode, chat.ByNewFactor}
+	case chat.SignIn:
+		takes = []chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}
+	case chat.Prove:
+		takes = []chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByCode, chat.ByRecoveryCode}
+	case chat.LinkProvider:
+		takes = []chat.Way{chat.ByProvider}
+	case chat.Passwd, chat.DeleteAccount:
+		takes = []chat.Way{chat.ByFreshProof}
+	}
+	return e.Evidence.Proof != nil && !slices.Contains(takes, e.Evidence.Proof.Way)
+}
+
+func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result {
+	switch c := cmd.(type) {
+	case chat.SignIn:
+		return m.signIn(e, d, c)
+	case chat.Prove:
+		return m.prove(e, d)
+	case chat.ApproveDevice:
+		return refusal(m.makeGrant(d, chat.ByApproval, ApprovalHash(c.Code[:])))
+	case chat.CreateSinglePassword:
+		return refusal(m.makeGrant(d, chat.BySinglePassword, c.Hash))
+	case chat.CreateRescue:
+		r := m.refuseLink(nil, chat.CreateReset(c), day)
+		if r.Code == chat.OK {
+			m.Account(r.UID).grants[chat.ByRescue] = grant{hash: c.Hash, expires: m.at.Time + c.LifeNs}
+			m.want.action = "made a rescue link for " + c.Name
+		}
+		return r
+	case chat.AddFactor:
+		return refusal(m.addFactor(e, d))
+	case chat.RemoveFactor:
+		return refusal(m.removeFactor(d, c))
+	case chat.ResetFactors:
+		return m.resetFactors(d, c)
+	}
+	return m.providerCommand(e, d, cmd)
+}
+
+// tooWeak says why a way is not enough for what an account has.
+func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
+	switch {
+	case a.IsProgram() || way == chat.ByRescue:
+		return chat.OK
+	case m.isLinked(a, Now):
+		return when(way != chat.ByProvider, chat.CompanySignIn)
+	case way == chat.ByProvider:
+		return chat.NoProvider
+	}
+	return when(a.hasFactors(Now) && !isFactor(way), chat.CodeNeeded)
+}
+
+// refuseWay also asks for what the settings require.
+func (m *Model) refuseWay(a *Account, way chat.Way) chat.Code {
+	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded), when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
+	return cmp.Or(m.tooWeak(a, way), when(way != chat.ByRescue, required))
+}
+
+func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
+	switch {
+	case isFactor(p.Way):
+		return m.refuseFactor(a, p)
+	case p.Way == chat.ByProvider:
+		return refusal(cmp.Or(m.refuseClaims(p), m.refuseIdentity(a, p.Claims)))
+	}
+	return refusal(when(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.grants[p.Way].entry != p.Version), chat.Retry))
+}
+
+// behind is the proof by which an entry is judged. For a grant that is the one of its maker.
+func (m *Model) behind(a *Account, p chat.Proof) proof {
+	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
+		return a.grants[p.Way].proof
+	}
+	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000), m.at.Time + freshFor}
+}
+
+func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
+	r := m.refuseProof(a, e.proof())
+	if r.Code == chat.OK {
+		r.Code = m.refuseWay(a, m.behind(a, e.proof()).way)
+		m.metIf(r.Code != chat.OK, coverage.WayTooWeak)
+	}
+	return r
+}
+
+// entered follows a sign-in that has succeeded. A password alone makes no device fresh, and an approval only one that was open.
+func (m *Model) entered(e *Entry, d *Device) {
+	p := e.proof()
+	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {
+		d.signedIn, d.proof = m.at.Time, m.behind(d.Account, p)
+	}
+	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword || p.Way == chat.ByApproval && d.since == m.at.Index {
+		d.proof.freshUntil = 0
+	}
+	m.spendProof(d.Account, p)
+}
+
+func (m *Model) spendProof(a *Account, p chat.Proof) {
+	m.metIf(p.Way == chat.ByApproval, coverage.ApprovalUsed)
+	m.metIf(p.Way == chat.BySinglePassword, coverage.SinglePasswordUsed)
+	switch {
+	case isFactor(p.Way):
+		m.spendFactor(a, p)
+	case p.Way == chat.ByProvider:
+		m.confirmLink(a, p.Claims, p.Claims.RefreshToken != "")
+	default:
+		a.grants[p.Way] = grant{}
+	}
+}
+
+func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
+	p := e.proof()
+	a, unknown := m.Account(p.Account), cmp.Or(p.Refusal, chat.BadProof)
+	switch p.Way {
+	case chat.ByProvider:
+		if code := m.refuseClaims(p); code != chat.OK {
+			return refusal(code)
+		}
+		if a = m.linkedTo(p.Claims.Subject); a == nil {
+			return m.admitIdentity(e, d, c)
+		}
+		if m.refuseIdentity(a, p.Claims) != chat.OK {
+			return m.notAdmitted(p.Claims)
+		}
+	case chat.ByApproval:
+		a = m.grantor(c.Name, p.Way, ApprovalHash(c.Token[:]))
+	case chat.ByRescue:
+		a, unknown = m.grantor(c.Name, p.Way, e.Evidence.Invite), chat.NoSuchReset
+	}
+	switch {
+	case a == nil || !a.Lives():
+		return refusal(unknown)
+	case d != nil && d.Account != a:
+		return refusal(chat.DeviceInUse)
+	case a.Suspended:
+		return refusal(chat.Suspended)
+	}
+	r := m.enterByProof(e, d, a, chat.Login(c))
+	if r.Code != chat.OK {
+		return r
+	}
+	if r.Label = a.Name; p.Way == chat.ByRescue {
+		m.observer.Met(coverage.Rescued)
+		if m.want.action = "signed in with an operator's rescue link"; m.Unclaimed(a, Now) {
+			m.setCredential(a, false)
+		}
+	}
+	return r
+}
+
+func (m *Model) grantor(name string, way chat.Way, hash chat.InviteHash) *Account {
+	return first(m.accounts, func(a *Account) bool {
+		return a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash && (name == "" || lower(name) == a.key)
+	})
+}
+
+func (m *Model) prove(e *Entry, d *Device) chat.Result {
+	a, p := d.Account, e.proof()
+	if p.Way != chat.ByProvider && p.Way != chat.ByPasskey && m.passwordChanged(e, a) {
+		return refusal(chat.Retry)
+	}
+	if r := cmp.Or(m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way))); r.Code != chat.OK {
+		return r
+	}
+	if d.hasAge, d.proof = true, m.behind(a, p); m.refuseWay(a, p.Way) == chat.OK {
+		d.signedIn = m.at.Time
+	}
+	m.spendProof(a, p)
+	return chat.Result{}
+}
+
+// isFresh says that a device has a fresh proof which is enough for what its account has.
+func (m *Model) isFresh(d *Device) bool {
+	return m.at.Time < d.proof.freshUntil && m.tooWeak(d.Account, d.proof.way) == chat.OK
+}
+
+func (m *Model) refuseUnproved(d *Device) chat.Code {
+	code := m.refuseWay(d.Account, d.proof.way)
+	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.isFresh(d), chat.ProofNeeded))
+}
+
+// endProofs leaves at most one device fresh, which may be nil.
+func (a *Account) endProofs(but *Device) {
+	for _, d := range a.Devices {
+		d.proof.freshUntil = when(d == but, d.proof.freshUntil)
+	}
+}
+
+// refuseHolder is for the commands that take the present password or a fresh proof.
+func (m *Model) refuseHolder(e *Entry, d *Device) chat.Code {
+	if e.proof().Way == chat.ByFreshProof {
+		return m.refuseUnproved(d)
+	}
+	return when(m.passwordChanged(e, d.Account), chat.Retry)
+}
+
+func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
+	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.refuseUnproved(d), when(hash == chat.InviteHash{}, chat.BadProof))
+	if code == chat.OK {
+		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + freshFor}
+	}
+	return code
+}
+
+// setCredential gives an account a password, or leaves it claimed without one. Whatever stood in for the old one ends.
+func (m *Model) setCredential(a *Account, password bool) {
+	a.password, a.address = m.at.Index, ""
+	a.unclaimed.set(m.at.Index, false)
+	a.noPassword.set(m.at.Index, !password)
+	a.link.set(m.at.Index, link{})
+	clear(a.grants[:])
+}

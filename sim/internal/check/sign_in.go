@@ -1,0 +1,302 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/proofs"
+)
+
+// The checker "sign-in": no way in is weaker than the account demands, and each proof works once. It looks at the commands that have
+// succeeded, and at what people have really shown with them. Of an entry's evidence it reads only which way that was, so it
+// also finds a leader that has checked the wrong thing. That good proofs are accepted is for the model.
+
+const ofSignIn = "sign-in"
+
+func signInChecker() Checker {
+	return Checker{
+		Name:   ofSignIn,
+		Demand: "no way in is weaker than the account demands, a proof works once, a removal at the provider ends all devices, and an outage none",
+		Begin: func(k *Checks) Hooks {
+			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{}, spent: map[string]raft.Index{},
+				replaced: map[string]raft.Term{}}
+			k.signIn = s
+			return Hooks{Applied: s.applied, Stepped: s.stepped}
+		},
+	}
+}
+
+// strength is what a proof is worth.
+type strength string
+
+const (
+	passwordOnly strength = "a password or a link alone"
+	secondFactor strength = "a second factor"
+	company      strength = "the company's sign-in"
+	rescued      strength = "a rescue"
+)
+
+// permitLife is how long a proof is fresh, and how long an approval or a single-use password lasts.
+const permitLife = int64(10 * time.Minute)
+
+// permit is a proof that lasts for a while: on its device, or as a secret that opens another.
+type permit struct {
+	strength
+	until  int64
+	secret chat.InviteHash
+}
+
+// credentials are what an account has beside its password.
+type credentials struct {
+	issuer, subject string
+	address         string        // that may claim it
+	grant           *proofs.Grant // whose refresh token the cluster has; nil: none
+	admitted        bool          // by a rule of the provider, so it must stay within the rules
+
+	factors  []factor
+	recovery string
+	permits  [chat.BySinglePassword + 1]permit // by way
+}
+
+// factor is an app or a passkey.
+type factor struct {
+	id        raft.Index
+	seed, key string
+}
+
+type signInCheck struct {
+	k        *Checks
+	provider chat.Provider
+	accounts map[chat.UID]*credentials
+	proved   map[session.DeviceID]permit
+	spent    map[string]raft.Index // proofs, with the entries that have used them
+
+	exchanges []exchange
+	refreshes []*refresh
+	replaced  map[string]raft.Term // refresh tokens, with the term that has committed their replacement
+
+	entry *raft.Entry // that is looked at
+}
+
+// shownWith names a proof. All attempts of a command that take one way have the same.
+type shownWith struct {
+	commandID
+	way chat.Way
+}
+
+func shownWithCall(c *replica.Call, way chat.Way) shownWith {
+	return shownWith{commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}, way}
+}
+
+// Show notes the proof that goes with a call.
+func (k *Checks) Show(c *replica.Call, p *proofs.Proof) { k.shown[shownWithCall(c, p.Way)] = p }
+
+// Shown is the proof of an earlier attempt of the call's command, or nil.
+func (k *Checks) Shown(c *replica.Call, way chat.Way) *proofs.Proof {
+	return k.shown[shownWithCall(c, way)]
+}
+
+// wayAt is the way that the command of a committed entry has taken.
+func (k *Checks) wayAt(i raft.Index) chat.Way {
+	if evidence, _ := replica.EvidenceOf(k.Log[i-1].Data); evidence.Proof != nil {
+		return evidence.Proof.Way
+	}
+	return chat.ByPassword
+}
+
+func (s *signInCheck) of(uid chat.UID) *credentials {
+	if s.accounts[uid] == nil {
+		s.accounts[uid] = &credentials{}
+	}
+	return s.accounts[uid]
+}
+
+func (s *signInCheck) isLinked(c *credentials) bool {
+	return c.issuer != "" && c.issuer == s.provider.Issuer
+}
+
+func (s *signInCheck) demand(holds bool, format string, args ...any) {
+	if s.k.Looked(ofSignIn); !holds {
+		s.k.fail(ofSignIn, "%s\nit is entry %d: %s", fmt.Sprintf(format, args...), s.entry.Index, describe.Entry(*s.entry))
+	}
+}
+
+func (s *signInCheck) applied(a Applied) {
+	if a.Outcome.Result.Code != chat.OK || s.k.found.Failed() {
+		return
+	}
+	s.entry = a.Entry
+	switch uid := a.Outcome.Result.UID; cmd := unwrapped(a.Command).(type) {
+	case chat.Signup, chat.Login, chat.UseReset, chat.SignIn, chat.Prove, chat.Passwd, chat.DeleteAccount,
+		chat.LinkProvider, chat.AddFactor, chat.RemoveFactor, chat.ApproveDevice, chat.CreateSinglePassword:
+		req, _ := s.k.RequestAt(a.Entry.Index)
+		p := &proofs.Proof{}
+		if way := s.k.wayAt(a.Entry.Index); way != chat.ByPassword {
+			p = s.k.shown[shownWith{commandOf(&req), way}]
+		}
+		if s.demand(p != nil, "a command succeeds by a proof that nobody has shown"); p != nil {
+			s.fromDevice(s.k.Ledger.Devices[req.Device], cmd, p)
+		}
+	case chat.ResetPassword, chat.SetPassword:
+		s.gotPassword(s.of(uid))
+	case chat.ResetFactors:
+		s.of(uid).factors, s.of(uid).recovery = nil, ""
+	case chat.Unlink:
+		s.of(uid).issuer, s.of(uid).grant = "", nil
+	case chat.Suspend, chat.Offboard:
+		s.of(uid).grant = nil
+	case chat.CreateRescue:
+		s.of(uid).permits[chat.ByRescue] = permit{rescued, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
+	case chat.SetClaimAddress:
+		s.of(cmd.Account).address = cmd.Address
+	case chat.SetProvider:
+		s.setProvider(cmd.Provider)
+	case chat.ConfirmRestore:
+		s.provider.Epoch = cmd.Epoch
+	case chat.Refreshed:
+		s.refreshed(cmd, a.Outcome)
+	}
+}
+
+func (s *signInCheck) gotPassword(c *credentials) {
+	s.demand(!s.isLinked(c), "a linked account gets a password")
+	c.issuer = ""
+	clear(c.permits[:])
+}
+
+func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
+	c, until := s.of(d.UID), int64(s.entry.Time)+permitLife
+	switch cmd := cmd.(type) {
+	case chat.Prove:
+		s.proved[d.ID] = permit{strength: s.verify(d, p), until: until}
+	case chat.Passwd, chat.DeleteAccount:
+		if p.Way != chat.ByPassword {
+			s.fresh(d, true)
+		}
+	case chat.LinkProvider:
+		s.fresh(d, false)
+		s.link(c, p.Grant)
+		s.proved[d.ID] = permit{strength: s.verify(d, p), until: until}
+	case chat.AddFactor:
+		if s.fresh(d, false) == passwordOnly {
+			s.proved[d.ID] = permit{strength: secondFactor, until: s.proved[d.ID].until}
+		}
+		s.enrol(c, p)
+	case chat.RemoveFactor:
+		s.fresh(d, true)
+		if c.factors = slices.DeleteFunc(c.factors, func(f factor) bool { return uint64(f.id) == cmd.ID }); len(c.factors) == 0 {
+			c.recovery = ""
+		}
+	case chat.ApproveDevice:
+		c.permits[chat.ByApproval] = permit{s.fresh(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
+	case chat.CreateSinglePassword:
+		c.permits[chat.BySinglePassword] = permit{s.fresh(d, true), until, cmd.Hash}
+	default:
+		s.entered(d, cmd, p)
+	}
+	switch cmd.(type) {
+	case chat.Passwd, chat.UseReset:
+		s.gotPassword(c)
+	}
+}
+
+// entered looks at a command that has opened a device.
+func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
+	_, passwordless := cmd.(chat.SignIn)
+	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Way)
+	s.demand(alone == passwordless, "a device is opened in a way that its command does not have")
+	if c := s.of(d.UID); p.Way == chat.ByProvider && !s.isLinked(c) {
+		s.claim(d.UID, p.Grant)
+	}
+	has := s.verify(d, p)
+	s.suffices(d.UID, has, true)
+	if p.Way != chat.ByPassword && p.Way != chat.BySinglePassword && (p.Way != chat.ByApproval || len(d.Decisions) > 1) {
+		s.proved[d.ID] = permit{strength: has, until: int64(s.entry.Time) + permitLife}
+	}
+}
+
+// suffices demands a strength for an account. What the settings require does not count for the commands by which it complies.
+func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
+	m, c, needs := s.k.Ledger.Model, s.of(uid), has
+	switch a := cmp.Or(m.Account(uid), &chatmodel.Account{}); {
+	case has == rescued, a.IsProgram(), !s.k.w.Plan().Password:
+	case s.isLinked(c), bySettings && m.Setting("company-sign-in") == "required" && !a.WasGuest(uint64(s.entry.Index)):
+		needs = company
+	case len(c.factors) > 0, bySettings && m.Setting("second-factor") == "required":
+		needs = secondFactor
+	}
+	s.demand(has == needs, "%s is accepted for an account that demands %s", has, needs)
+}
+
+// fresh demands that a device has proved its person in the last ten minutes, and returns how.
+func (s *signInCheck) fresh(d *Device, bySettings bool) strength {
+	last := s.proved[d.ID]
+	s.demand(int64(s.entry.Time) < last.until, "a device changes the ways into its account without a fresh proof")
+	s.suffices(d.UID, last.strength, bySettings)
+	return last.strength
+}
+
+// verify demands that a proof is one of the device's account, and unused. Passwords are for the checker "accounts".
+func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
+	c := s.of(d.UID)
+	switch p.Way {
+	case chat.ByPassword:
+		return passwordOnly
+	case chat.ByProvider:
+		s.verifyGrant(c, p.Grant)
+		return company
+	case chat.ByNewFactor:
+		s.demand(len(c.factors) == 0, "a new second factor stands in for the one that the account has")
+		s.enrol(c, p)
+	case chat.ByRecoveryCode:
+		s.demand(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery), "a recovery code works that the account does not have")
+		s.spend("a recovery code", d.UID, p.Recovery)
+	case chat.ByCode, chat.ByPasskey:
+		own := slices.ContainsFunc(c.factors, func(f factor) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
+		s.demand(own && !p.Mistyped, "a code or passkey works that is not the account's")
+		s.spendFactor(p)
+	default:
+		given, secret := c.permits[p.Way], p.Secret
+		if p.Way == chat.ByApproval {
+			secret = chatmodel.ApprovalHash(d.Token[:])
+		}
+		s.demand(given.secret == secret && int64(s.entry.Time) < given.until, "an approval, single-use password or rescue works that is wrong, used or over")
+		c.permits[p.Way] = permit{}
+		return given.strength
+	}
+	return secondFactor
+}
+
+func (s *signInCheck) spend(what string, name ...any) {
+	key := fmt.Sprintln(name...)
+	s.demand(s.spent[key] == 0, "%s works twice\nentry %d has used it", what, s.spent[key])
+	s.spent[key] = s.entry.Index
+}
+
+func (s *signInCheck) spendFactor(p *proofs.Proof) {
+	if p.Seed != "" {
+		s.spend("a one-time code", p.Seed, p.Counter)
+	} else {
+		s.spend("a passkey's signature", p.Passkey.Key, p.Challenge)
+	}
+}
+
+func (s *signInCheck) enrol(c *credentials, p *proofs.Proof) {
+	s.demand(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c), "a second factor is added without a right code, or to a linked account")
+	if p.Recovery != "" {
+		c.recovery = p.Recovery
+	}
+	if p.Seed != "" || p.Passkey.Key != "" {
+		c.factors = slices.DeleteFunc(c.factors, func(old factor) bool { return old.seed != "" && p.Seed != "" })
+		c.factors = append(c.factors, factor{s.entry.Index, p.Seed, p.Passkey.Key})
+		s.spendFactor(p)
+	}
+}

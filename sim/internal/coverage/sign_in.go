@@ -1,0 +1,27 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of signing in, which the model makes.
+const (
+	FactorUsed         plan.Mark = "code, recovery code or passkey used"
+	CodeRepeated       plan.Mark = "one-time code refused as used"
+	CodesLocked        plan.Mark = "one-time code refused after too many wrong ones"
+	WayTooWeak         plan.Mark = "way in refused as too weak"
+	ApprovalUsed       plan.Mark = "approval of a terminal used"
+	SinglePasswordUsed plan.Mark = "single-use password used"
+	Rescued            plan.Mark = "rescue link used"
+	JoinedByProvider   plan.Mark = "account made by a company sign-in"
+	LinkedByInvite     plan.Mark = "account linked by a personal invite"
+	ClaimedByAddress   plan.Mark = "imported account claimed by its address"
+	RemovedAtProvider  plan.Mark = "sign-in ended by a refresh"
+	RefreshOvertaken   plan.Mark = "refresh overtaken by a sign-in or a change"
+	ProviderLogout     plan.Mark = "device ended by a logout at the provider"
+	SessionTooOld      plan.Mark = "device ended by a time limit for sessions"
+)
+
+// SignInMarks returns them.
+func SignInMarks() []plan.Mark {
+	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued, JoinedByProvider, LinkedByInvite,
+		ClaimedByAddress, RemovedAtProvider, RefreshOvertaken, ProviderLogout, SessionTooOld}
+}

@@ -1,0 +1,307 @@
+package crowd
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// A crowd of its own tries all ways to sign in: the right ones, weaker ones, used ones and other people's. Its settings would lock
+// any other workload out.
+
+// SignInCluster is what that crowd needs of a world.
+type SignInCluster interface {
+	Cluster
+	Provider() *proofs.Provider
+	Position() (epoch, index uint64)
+	// CutOffProvider has requests time out for a while. With loses, the provider acts on them first.
+	CutOffProvider(d time.Duration, loses bool)
+	// Give hands orders to the leader, and does not wait.
+	Give(...Order)
+	// Interrupt gives orders, and waits until the leader's shell has checked a proof or a refresh token. Then it calls meanwhile or,
+	// if that is nil, kills the leader before or after the commit. Last it repeats the orders, and waits for their results.
+	Interrupt(orders []Order, meanwhile func())
+	// SettleSignIns demands that all devices end whose people are removed, or whose sessions are too old.
+	SettleSignIns()
+}
+
+type signInCrowd struct {
+	*crowd
+	world SignInCluster
+	used  map[string][]*proofs.Proof // by name; looked up only
+}
+
+// RunSignIns lets a crowd give about so many commands.
+func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int) {
+	c := &signInCrowd{&crowd{cluster: cluster, model: model, upTo: upTo, left: commands, all: true, serial: 1 << 48,
+		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{}}
+	c.require(chat.NewestLevel)
+	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-devices", Value: pick(c.crowd, "3", "16")}} {
+		c.operate(set)
+	}
+	c.setProvider()
+	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.guessCodes,
+		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.letTimePass, c.overtakeProof,
+		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
+	for ; c.left > 0 && !cluster.Over(); c.left-- {
+		name := c.somebody()
+		if c.getIn(name); c.account(name) != nil {
+			pick(c.crowd, moves...)(name)
+			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListInvites{}, replica.ListSettings{}))
+		}
+	}
+	cluster.SettleSignIns()
+	cluster.Settle()
+}
+
+func (c *signInCrowd) pos() uint64 {
+	_, index := c.world.Position()
+	return index
+}
+
+// run ends a round with these orders. Now and then the leader dies over them.
+func (c *signInCrowd) run(orders ...Order) {
+	if c.left -= len(orders); c.oneIn(12) && !c.world.Over() {
+		c.world.Interrupt(orders, nil)
+		return
+	}
+	c.orders = append(c.orders, orders...)
+	c.commit()
+}
+
+// proof is a new one of a person in a way. It is good if the account has that way.
+func (c *signInCrowd) proof(name string, way chat.Way) *proofs.Proof {
+	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.pos(), c.upTo(10))
+	switch way {
+	case chat.ByNewFactor:
+		return proofs.Enrolment(c.next(), c.oneIn(2), c.pos())
+	case chat.ByProvider:
+		p = c.world.Provider().Authorize(c.person(name), c.model.Provider().Issuer)
+	}
+	c.used[name] = append(c.used[name], p)
+	return p
+}
+
+// rightProof is one that the account takes.
+func (c *signInCrowd) rightProof(name string) *proofs.Proof {
+	return c.proof(name, pick(c.crowd, c.model.Ways(c.account(name))...))
+}
+
+func (c *signInCrowd) anyProof(name string) *proofs.Proof {
+	switch used := c.used[name]; {
+	case c.oneIn(3):
+		return &proofs.Proof{}
+	case c.oneIn(2) && len(used) > 0:
+		return used[len(used)-1-c.upTo(min(len(used), 8))]
+	case c.oneIn(3):
+		return c.rightProof(c.somebody())
+	}
+	p := c.proof(name, pick(c.crowd, chat.ByNewFactor, chat.Way(c.upTo(int(chat.ByNewFactor)))))
+	p.Mistyped = c.oneIn(5)
+	return p
+}
+
+// entry opens a device with a proof, mostly by the command that takes it.
+func (c *signInCrowd) entry(name string, id chat.DeviceID, p *proofs.Proof) Order {
+	login := chat.Login{Name: name, Token: TokenOf(id), Label: c.label(), Takeover: !c.oneIn(10)}
+	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval || p.Way == chat.ByRescue; alone != c.oneIn(25) {
+		return Order{Device: id, Command: chat.SignIn{Name: name, Token: login.Token, Label: login.Label, Takeover: login.Takeover}, Proof: p}
+	}
+	return Order{Device: id, Command: login, Proof: p}
+}
+
+func (c *signInCrowd) enter(name string, p *proofs.Proof) { c.run(c.entry(name, c.stranger(), p)) }
+
+// getIn tries to give a person an account and a device, with an operator's help if need be.
+func (c *signInCrowd) getIn(name string) {
+	switch a := c.account(name); {
+	case a == nil:
+		c.join(name)
+	case a.Suspended:
+		c.operate(chat.Resume{Name: name})
+	case c.device(name) != nil:
+	case !c.model.HasCredential(a):
+		c.useResetLink(name)
+	default:
+		who := c.person(name)
+		if c.enter(name, c.rightProof(name)); c.device(name) == nil {
+			who.Outsider, who.Unverified = false, false
+			c.enter(name, c.proof(name, chat.ByNewFactor))
+		}
+	}
+}
+
+// proved gives a command on a device of a person, mostly after a fresh proof.
+func (c *signInCrowd) proved(name string, cmd chat.Command, way chat.Way) {
+	d := c.device(name)
+	if d == nil {
+		return
+	}
+	if !c.oneIn(5) {
+		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: pick(c.crowd, c.rightProof, c.rightProof, c.rightProof, c.anyProof)(name)})
+	}
+	if c.oneIn(10) {
+		c.disturb(name)
+	}
+	p := c.proof(pick(c.crowd, name, name, name, c.somebody()), way)
+	if way == chat.ByNewFactor && c.oneIn(3) {
+		p.NewFactor = pick(c.crowd, chat.NewFactor{Recovery: p.Recovery}, chat.NewFactor{Seed: p.Seed, Passkey: p.Passkey})
+		p.Mistyped = c.oneIn(4)
+	}
+	c.run(Order{Device: d.ID, Command: cmd, Proof: p})
+}
+
+// disturb does something that may end or weaken a proof, a grant or a link before its use.
+func (c *signInCrowd) disturb(name string) {
+	pick(c.crowd, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider, c.changeAccount, c.changeSetting,
+		c.letTimePass, c.letTimePass)(name)
+}
+
+// tryAnyWay also signs in again on a device that somebody has.
+func (c *signInCrowd) tryAnyWay(name string) {
+	id := c.stranger()
+	if a := c.account(pick(c.crowd, name, c.somebody())); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
+		id = pick(c.crowd, a.Devices...).ID
+	}
+	c.run(c.entry(name, id, c.anyProof(name)))
+}
+
+// useTwice shows one proof on two devices: at once, or one after the other.
+func (c *signInCrowd) useTwice(name string) {
+	p := c.rightProof(name)
+	if c.oneIn(2) {
+		c.run(c.entry(name, c.stranger(), p), c.entry(name, c.stranger(), p))
+		return
+	}
+	c.world.Interrupt([]Order{c.entry(name, c.stranger(), p)}, nil)
+	c.enter(name, p)
+}
+
+// overtakeProof changes what a proof was checked against, before its entry is in the log.
+func (c *signInCrowd) overtakeProof(name string) {
+	p := c.rightProof(name)
+	var change chat.Command = chat.ResetFactors{Name: name}
+	if p.Way == chat.ByProvider {
+		change = pick[chat.Command](c.crowd, c.someProvider(), c.someProvider(), chat.Unlink{Name: name})
+	}
+	o := Order{Query: replica.Operate{Command: change}}
+	if d := c.device(name); d != nil && p.Way == chat.ByCode {
+		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: c.proof(name, chat.ByRecoveryCode)})
+		c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)}, c.entry(name, c.stranger(), p))
+		return
+	}
+	c.world.Interrupt([]Order{c.entry(name, c.stranger(), p)}, func() { c.world.Give(o) })
+}
+
+func (c *signInCrowd) addFactor(name string) { c.proved(name, chat.AddFactor{}, chat.ByNewFactor) }
+
+// removeFactor then tries a proof that was made before.
+func (c *signInCrowd) removeFactor(name string) {
+	own, old := cmp.Or(c.account(name), &chatmodel.Account{}).Factors(), c.rightProof(name)
+	if c.oneIn(3) {
+		c.proved(pick(c.crowd, c.administrator(), c.somebody()), chat.ResetFactors{Name: name}, chat.ByPassword)
+	} else {
+		c.proved(name, chat.RemoveFactor{ID: pick(c.crowd, append(own.Passkeys, own.App)...).ID}, chat.ByPassword)
+	}
+	c.enter(name, old)
+}
+
+// guessCodes spreads wrong codes over the lives of leaders, and ends with the right one.
+func (c *signInCrowd) guessCodes(name string) {
+	if c.account(name).Factors().App.ID == 0 {
+		return
+	}
+	for range 4 + c.upTo(3) {
+		c.enter(name, &proofs.Proof{Way: chat.ByCode, Mistyped: true})
+	}
+	c.enter(name, c.proof(name, chat.ByCode))
+}
+
+// grant approves a terminal, or makes a single-use password. Two devices try it: for an approval, with the same token.
+func (c *signInCrowd) grant(name string) {
+	id, p := c.stranger(), &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
+	if d := c.device(name); d != nil && c.oneIn(5) { // a terminal that is signed in gets its fresh proof in this way
+		id = d.ID
+	}
+	token := TokenOf(id)
+	var give chat.Command = chat.CreateSinglePassword{Hash: p.Secret}
+	if c.oneIn(2) {
+		give, p.Way = chat.ApproveDevice{Code: chat.Approval(token[:])}, chat.ByApproval
+	}
+	c.proved(name, give, chat.ByPassword)
+	first := c.entry(pick(c.crowd, name, name, name, c.somebody()), id, p)
+	second := first
+	second.Device, second.Token = c.stranger(), token
+	c.useGrant(name, first, second)
+}
+
+func (c *signInCrowd) useGrant(name string, first, second Order) {
+	if c.oneIn(2) {
+		c.disturb(name)
+	}
+	if c.oneIn(2) {
+		c.run(first, second)
+	} else {
+		c.run(first)
+		c.run(second)
+	}
+}
+
+func (c *signInCrowd) rescue(name string) {
+	p := &proofs.Proof{Way: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
+	c.operate(chat.CreateRescue{Name: name, Hash: p.Secret, LifeNs: int64(pick(c.crowd, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
+	c.useGrant(name, c.entry(c.somebody(), c.stranger(), p), c.entry(name, c.stranger(), p))
+}
+
+// useResetLink tries a link alone, as a personal invite, or with a second factor.
+func (c *signInCrowd) useResetLink(name string) {
+	code := chatmodel.HashOf(c.next())
+	c.administer(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
+	if c.commit(); c.oneIn(4) {
+		c.disturb(pick(c.crowd, name, c.names[0]))
+	}
+	for _, p := range []*proofs.Proof{c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByProvider, chat.ByNewFactor)), c.rightProof(name)} {
+		o := c.entry(name, c.stranger(), p)
+		if o.Invite = code; p.Way != chat.ByProvider {
+			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.label()}
+		}
+		c.run(o)
+	}
+}
+
+func (c *signInCrowd) changeAccount(name string) {
+	if c.oneIn(3) {
+		c.proved(name, pick[chat.Command](c.crowd, chat.Passwd{}, chat.DeleteAccount{}), pick(c.crowd, chat.ByFreshProof, chat.ByFreshProof, chat.ByPassword, chat.ByCode))
+		return
+	}
+	if c.oneIn(6) {
+		c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
+	}
+	c.administer(name, pick[chat.Command](c.crowd, chat.Unlink{Name: name}, chat.Unlink{Name: name}, chat.Unlink{Name: name}, chat.Suspend{Name: name},
+		chat.EndDevices{Name: name, All: true}, chat.SetRole{Name: name, Guest: c.oneIn(2)}))
+	c.commit()
+}
+
+func (c *signInCrowd) changeSetting(name string) {
+	c.administrator()
+	choices := pick(c.crowd, []string{"second-factor", "required", "optional"}, []string{"company-sign-in", "required", "required", "optional"},
+		[]string{"session-max", "off", "5m", "40d"}, []string{"session-idle", "off", "8m", "2d"}, []string{"login-policy", "multi", "multi", "exclusive"},
+		[]string{"registration", "open", "open", "invite", "closed"}, nil)
+	if choices == nil {
+		c.setProvider()
+		return
+	}
+	c.operate(chat.Set{Name: choices[0], Value: pick(c.crowd, choices[1:]...)})
+	c.enter(name, &proofs.Proof{})
+}
+
+func (c *signInCrowd) letTimePass(name string) {
+	c.attach(name)
+	c.world.Leap(pick(c.crowd, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute, 25*time.Hour, 29*24*time.Hour))
+	c.world.SettleSignIns()
+}

@@ -1,0 +1,137 @@
+package crowd
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// The moves of the sign-in crowd at the company's provider.
+
+// person is who the account of that name is linked to, or else its namesake at the provider.
+func (c *signInCrowd) person(name string) *proofs.Person {
+	return c.world.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
+}
+
+// someProvider mostly keeps the issuer and the client.
+func (c *signInCrowd) someProvider() chat.SetProvider {
+	p := pick(c.crowd, chat.Provider{Domains: []string{proofs.Domain}}, chat.Provider{Domains: []string{proofs.Domain}},
+		chat.Provider{Groups: []string{proofs.Group}}, chat.Provider{Everybody: true}, chat.Provider{})
+	p.Issuer, p.ClientID, p.RefreshSec = "https://id.example", "crowd", 1
+	p.Epoch, _ = c.world.Position()
+	switch c.upTo(8) {
+	case 0:
+		p.Issuer = "https://other.example"
+	case 1:
+		p.ClientID = "other"
+	case 2:
+		p = chat.Provider{}
+	}
+	return chat.SetProvider{Provider: p}
+}
+
+func (c *signInCrowd) setProvider() { c.operate(c.someProvider()) }
+
+// link then tries the way in that the account had before.
+func (c *signInCrowd) link(name string) {
+	old := c.rightProof(name)
+	c.person(name).NoRefreshToken = c.oneIn(5)
+	c.proved(name, chat.LinkProvider{}, chat.ByProvider)
+	if c.enter(name, old); c.model.Provider().Issuer == "" {
+		c.setProvider()
+	}
+}
+
+// newcomer signs somebody in whom the cluster does not know, and who may be no employee.
+func (c *signInCrowd) newcomer(name string) Order {
+	who := c.world.Provider().Person(fmt.Sprint("n", c.next()))
+	who.Name, who.Outsider, who.Unverified = name, c.oneIn(3), c.oneIn(4)
+	return c.entry(pick(c.crowd, name, ""), c.stranger(), c.world.Provider().Authorize(who, c.model.Provider().Issuer))
+}
+
+// join asks for a new account, with or without an invite. The name may be taken.
+func (c *signInCrowd) join(name string) {
+	o := c.newcomer(name)
+	if c.account(name) == nil && !c.oneIn(4) || c.oneIn(3) {
+		if c.account(name) != nil {
+			name = fmt.Sprint("n", c.next())
+		}
+		o.Command, o.Proof = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.label()}, c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor))
+	}
+	if c.oneIn(2) {
+		o.Invite = chatmodel.HashOf(c.next())
+		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1, LifeNs: pick(c.crowd, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
+	}
+	if c.run(o); c.model.Setting("registration") == "closed" {
+		c.operate(chat.Set{Name: "registration", Value: "open"})
+	}
+}
+
+// claim gives one address to an imported account, to two, or to one that is claimed. Then somebody signs in with it.
+func (c *signInCrowd) claim(string) {
+	local := fmt.Sprint("i", c.next())
+	for range pick(c.crowd, 1, 1, 2) {
+		name := fmt.Sprint("i", c.next())
+		c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
+		if a := c.account(pick(c.crowd, name, name, name, c.somebody())); a != nil {
+			c.operate(chat.SetClaimAddress{Account: a.UID, Address: local + "@" + proofs.Domain})
+		}
+		if c.oneIn(4) {
+			c.operate(chat.SetPassword{Name: name, Hash: "0$" + name})
+		}
+	}
+	c.run(c.newcomer(local))
+	c.run(c.newcomer(local))
+}
+
+// leaveCompany removes a person, or moves them out of the allowed domain and group. They may be back while the refusal is on its way.
+func (c *signInCrowd) leaveCompany(name string) {
+	who := c.person(name)
+	if c.model.Subject(c.account(name)) == "" {
+		return
+	}
+	c.attach(name)
+	c.do(name, c.newInvite())
+	c.enter(name, c.rightProof(name))
+	if who.Outsider = c.oneIn(3); !who.Outsider {
+		c.world.Provider().Remove(who)
+	}
+	switch c.upTo(4) {
+	case 0:
+		c.world.Interrupt(nil, nil)
+	case 1, 2:
+		c.world.Interrupt(nil, func() { c.enter(name, c.rightProof(name)) })
+	}
+	c.world.SettleSignIns()
+}
+
+// sufferOutage has a refresh fail, lose its leader, or meet a change of the provider. People go on.
+func (c *signInCrowd) sufferOutage(name string) {
+	switch c.upTo(4) {
+	case 0:
+		c.world.Interrupt(nil, nil)
+	case 1:
+		c.world.Interrupt(nil, func() { c.world.Give(Order{Query: replica.Operate{Command: c.someProvider()}}) })
+	default:
+		c.world.CutOffProvider(time.Second, c.oneIn(4))
+		c.world.Interrupt(nil, func() { c.enter(name, c.rightProof(name)) })
+	}
+	c.do(name, chat.Void{})
+	c.commit()
+}
+
+// logOutAtProvider ends one of the person's sessions there, or all up to that one.
+func (c *signInCrowd) logOutAtProvider(name string) {
+	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.upTo(8)/7)}
+	for _, p := range c.used[name] {
+		if g := p.Grant; g != nil && !c.oneIn(3) {
+			cmd.Subject, cmd.Session, cmd.IssuedAt = pick(c.crowd, g.Person.Subject, g.Person.Subject, ""), pick(c.crowd, g.Session, ""), g.IssuedAt
+		}
+	}
+	c.operate(cmd)
+}

@@ -1,0 +1,116 @@
+package proofs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The domain and the group of the company's staff.
+const (
+	Domain = "corp.example"
+	Group  = "staff"
+)
+
+// Provider is the company's OpenID Connect provider, under any issuer. It is as strict as real ones can be: a code or a rotated
+// refresh token that comes a second time revokes its grant.
+type Provider struct {
+	people []*Person
+	grants []*Grant
+}
+
+// Person is an account at the provider.
+type Person struct {
+	Subject, Name  string
+	Unverified     bool // the address
+	Outsider       bool // is neither in Domain nor in Group
+	NoRefreshToken bool // further sign-ins get none
+}
+
+// Grant is one sign-in at the provider, with its authorization code and its refresh tokens.
+type Grant struct {
+	Person   *Person
+	Issuer   string
+	Session  string
+	IssuedAt int64
+	Revoked  bool
+	Denied   bool          // a refresh was answered with invalid_grant
+	Told     []chat.Claims // to servers: first for the code, then for each refresh
+
+	token string // the refresh token that works
+}
+
+// Person finds somebody by subject, or adds them under that name.
+func (p *Provider) Person(subject string) *Person {
+	if i := slices.IndexFunc(p.people, func(who *Person) bool { return who.Subject == subject }); i >= 0 {
+		return p.people[i]
+	}
+	p.people = append(p.people, &Person{Subject: subject, Name: subject})
+	return p.people[len(p.people)-1]
+}
+
+// Authorize signs a person in, and returns the code that the browser brings back.
+func (p *Provider) Authorize(who *Person, issuer string) *Proof {
+	n := len(p.grants)
+	p.grants = append(p.grants, &Grant{Person: who, Issuer: issuer, Session: fmt.Sprint("s", n), IssuedAt: int64(n + 1)})
+	return &Proof{Way: chat.ByProvider, Grant: p.grants[n]}
+}
+
+// Remove revokes all codes and tokens of a person. A later Authorize stands for being hired again.
+func (p *Provider) Remove(who *Person) {
+	for _, g := range p.grants {
+		g.Revoked = g.Revoked || g.Person == who
+	}
+}
+
+// Exchange redeems the code of a grant, which may be nil.
+func (g *Grant) Exchange(issuer string) chat.Proof {
+	switch {
+	case g == nil || g.Issuer != issuer:
+		return chat.Proof{Refusal: chat.ProofSpent}
+	case g.Revoked || len(g.Told) > 0:
+		g.Revoked = true
+		return chat.Proof{Refusal: chat.ProofSpent}
+	}
+	return chat.Proof{Claims: g.tell(!g.Person.NoRefreshToken)}
+}
+
+// Refresh redeems a refresh token. Two grants in three rotate theirs.
+func (p *Provider) Refresh(token string) replica.RefreshDone {
+	i := slices.IndexFunc(p.grants, func(g *Grant) bool { return strings.HasPrefix(token, g.Session+".") })
+	if i < 0 {
+		return replica.RefreshDone{Revoked: true}
+	}
+	g := p.grants[i]
+	if g.Revoked || g.token != token {
+		g.Revoked, g.Denied = true, true
+		return replica.RefreshDone{Revoked: true}
+	}
+	return replica.RefreshDone{Claims: g.tell(i%3 != 0)}
+}
+
+// Claims are what the provider would say of the person now.
+func (who *Person) Claims() chat.Claims {
+	c := chat.Claims{Subject: who.Subject, Username: who.Name, Domain: Domain, Groups: []string{"all", Group}}
+	if who.Outsider {
+		c.Domain, c.Groups = "not"+Domain, c.Groups[:1]
+	}
+	if c.Address = who.Name + "@" + c.Domain; who.Unverified {
+		c.Address, c.Domain = "", ""
+	}
+	return c
+}
+
+func (g *Grant) tell(newToken bool) chat.Claims {
+	c := g.Person.Claims()
+	if c.Session, c.IssuedAt = g.Session, g.IssuedAt; newToken {
+		g.token = fmt.Sprint(g.Session, ".", len(g.Told))
+		c.RefreshToken = g.token
+	}
+	g.Told = append(g.Told, c)
+	c.Groups = slices.Clone(c.Groups) // the replica owns what it gets
+	return c
+}

@@ -1,0 +1,91 @@
+package workload
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Clients link their accounts or add second factors. From then on each of their sign-ins needs a proof: see usualProof in package world.
+
+const (
+	doSecure      plan.OpKind = "secure"        // change the ways into an account, or sign in on a new device
+	doSignInCrowd plan.OpKind = "sign-in-crowd" // as doCrowd, for the crowd that tries all ways to sign in
+)
+
+func signInFeature() world.Feature {
+	return world.Feature{
+		Name: "sign-in",
+		Mix:  addSignIns,
+		Ops:  []world.Operation{{Kind: doSecure, Do: secure}, {Kind: doSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return countOps(w, doSignInCrowd) > 0 },
+			Run: func(w *world.World) { w.RunSignIns(crowdCommands * countOps(w, doSignInCrowd)) }},
+	}
+}
+
+// addSignIns replaces a third of the ops in a tenth of the plans, and gives the larger ones a crowd in place of their jobs. It leaves out plans
+// in which days pass, because the judge has no rule for sessions that end by age.
+func addSignIns(p *plan.Plan, r *plan.Roll) {
+	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.DaysPass }) {
+		return
+	}
+	p.Newest, p.Password = true, true
+	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == world.MeetJob })
+	for i := range p.Ops {
+		if r.UpTo(3) == 0 && !isScarce(p.Ops[i]) {
+			p.Ops[i].Kind = doSecure
+		}
+	}
+	for i := uint64(0); i < 3 && p.Profile != plan.Lite; i++ {
+		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + 1<<20 + i, Kind: doSignInCrowd})
+	}
+	world.AimAtSignIns(p, r)
+}
+
+func secure(c *world.Client, r *plan.Roll, op plan.Op) {
+	w, m, a := c.World, model(c), account(c)
+	signInAgain := func() { c.Visit(c.Account, false, true) }
+	switch kind := r.UpTo(12); {
+	case m.Level() < chat.Upkeep:
+		askUpgrade(w, r)
+	case m.Provider().Issuer == "": // without rules, so that no sign-in makes an account
+		askServer(w, r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients", RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
+	case a == nil || a.IsProgram():
+	case m.Ways(a)[0] == chat.ByPassword && kind < 10, kind == 0:
+		afterProof(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)
+	case kind == 1 && isAdmin(c) && op.To != c.Account:
+		afterProof(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)}, chat.ResetFactors{Name: world.AccountName(op.To)}), func() {})
+	case kind == 1:
+		askServer(w, r, pick[chat.Command](r, chat.Unlink{Name: a.Name}, chat.ResetFactors{Name: a.Name}))
+	case kind < 4 && m.Subject(a) != "":
+		w.Provider().Remove(w.PersonOf(a))
+	case kind == 2:
+		afterProof(c, chat.RemoveFactor{ID: a.Factors().App.ID}, func() {})
+	case kind == 4:
+		askServer(w, r, chat.CreateRescue{Name: a.Name, Hash: chatmodel.HashOf(r.Next() | 1), LifeNs: int64(time.Hour)})
+	case kind >= 9:
+		afterProof(c, pick[chat.Command](r, chat.ApproveDevice{Code: chat.ApprovalOf(c.NextToken())},
+			chat.CreateSinglePassword{Hash: chatmodel.HashOf(r.Next() | 1)}), signInAgain)
+	default:
+		c.AskAside(r, replica.ListFactors{})
+		signInAgain()
+	}
+}
+
+// afterProof gives a command that needs a fresh proof, and calls then if it succeeds.
+func afterProof(c *world.Client, cmd chat.Command, then func()) {
+	onSuccess := func(do func()) func(*replica.Reply, string) {
+		return func(reply *replica.Reply, code string) {
+			if code == "" && c.IsIdle() {
+				do()
+			}
+			c.Answered(reply, code)
+		}
+	}
+	c.Submit(chat.Prove{}, false, onSuccess(func() { c.Submit(cmd, false, onSuccess(then)) }))
+}

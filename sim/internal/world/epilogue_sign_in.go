@@ -1,0 +1,67 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/proofs"
+)
+
+// signInCluster is a world as the crowd sees it that tries all ways to sign in.
+type signInCluster struct{ *crowdCluster }
+
+// RunSignIns lets that crowd give so many commands.
+func (w *World) RunSignIns(commands int) {
+	w.withCrowd("a crowd tries all ways to sign in", func() {
+		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands)
+	})
+}
+
+func (c signInCluster) Provider() *proofs.Provider { return c.w.Provider() }
+
+func (c signInCluster) Position() (epoch, index uint64) {
+	return c.w.epoch, uint64(len(c.w.Checks.Log))
+}
+
+func (c signInCluster) CutOffProvider(d time.Duration, loses bool) { c.w.cutOffProvider(d, loses) }
+
+func (c signInCluster) SettleSignIns() { c.w.settleSignIns() }
+
+func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
+	w, lead := c.w, c.leader()
+	if lead == nil {
+		return
+	}
+	checked := w.signIns.checked
+	calls, typed := c.give(lead, orders)
+	stage, last := c.r.UpTo(3), lead.Status.Raft.Last.Index
+	w.runUntil(time.Second, func() bool {
+		return w.signIns.checked > checked || lead.Status.Raft.Last.Index > last || len(calls) > 0 && len(w.Checks.Calls[lead.ID]) == 0
+	})
+	if meanwhile != nil {
+		meanwhile()
+	} else {
+		w.runUntil(50*time.Millisecond, func() bool {
+			return []bool{true, lead.Status.Raft.Saved > last, len(w.Checks.Log) > int(last)}[stage]
+		})
+		c.replace(lead)
+	}
+	if lead = c.leader(); lead == nil || len(calls) == 0 {
+		return
+	}
+	calls = slices.Clone(calls)
+	for i := range calls {
+		w.calls++
+		calls[i].ID, lead.passwords[call{crowdConn, w.calls}] = w.calls, typed[i]
+	}
+	lead.take(replica.Calls{List: calls})
+	c.await(lead)
+}
+
+func (c signInCluster) Give(orders ...crowd.Order) {
+	if lead := c.leader(); lead != nil {
+		c.give(lead, orders)
+	}
+}

@@ -1,0 +1,170 @@
+package world
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/proofs"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// What shells do with proofs and refresh tokens, how the provider fails, and which proofs clients show.
+
+// providerAway has requests to the provider time out. With an odd Arg it acts on them first, so only its answers are lost.
+const providerAway plan.FaultKind = "provider-away"
+
+const (
+	codeExchanged  plan.Mark = "authorization code exchanged"
+	codeSpent      plan.Mark = "authorization code comes again after its exchange"
+	tokenRotated   plan.Mark = "refresh token rotated"
+	providerSilent plan.Mark = "request to the provider times out"
+)
+
+type signIns struct {
+	provider  proofs.Provider
+	awayUntil time.Duration
+	loses     bool   // answers, and not requests
+	checked   uint64 // proofs that shells have looked at
+}
+
+// ProviderFaults is the feature of a company's provider that fails.
+func ProviderFaults() Feature {
+	return Feature{Name: "provider faults", Marks: []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent}, Faults: []FaultType{
+		{plan.FaultSpec{Kind: providerAway, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) { w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1) }},
+	}}
+}
+
+// AimAtSignIns adds outages of the provider, and has leaders die or be cut off between the provider's answer and the commit.
+func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
+	for range r.UpTo(3) {
+		p.Faults = append(p.Faults, plan.Fault{Kind: providerAway, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
+			For: plan.Span(r.Between(100*time.Millisecond, 2*time.Second)), Arg: uint64(r.UpTo(3))})
+	}
+	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, coverage.FactorUsed)
+}
+
+// Provider returns the company's.
+func (w *World) Provider() *proofs.Provider { return &w.signIns.provider }
+
+func (w *World) cutOffProvider(d time.Duration, loses bool) {
+	w.signIns.awayUntil, w.signIns.loses = w.now+d, loses
+}
+
+// askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its server.
+func (s *Server) askProvider(timedOut replica.Input, request func() replica.Input) {
+	w, life := s.w, s.Life
+	w.After(s.shellDelay(), "provider", uint64(s.ID), func() {
+		answer, delay := timedOut, timing.ProviderTimeout
+		if w.signIns.checked++; w.now >= w.signIns.awayUntil {
+			answer, delay = request(), 8*s.shellDelay()
+		} else if w.Mark(providerSilent, s.Name); w.signIns.loses {
+			request()
+		}
+		if s.Life == life {
+			s.later(delay, "provider-answer", func() { s.take(answer) })
+		}
+	})
+}
+
+// checkProofs comes before secrets, which forgets what came with a call.
+func (s *Server) checkProofs(out *replica.Output) {
+	w := s.w
+	for _, ask := range out.Proofs {
+		p := cmp.Or(s.passwords[call{ask.Conn, ask.Call}].proof, &proofs.Proof{Mistyped: true})
+		if ask.Way != chat.ByProvider {
+			w.signIns.checked++
+			s.later(s.shellDelay(), "proof", func() { s.take(replica.ProofChecked{ID: ask.ID, Proof: p.Check(&ask)}) })
+			continue
+		}
+		s.askProvider(replica.ProofChecked{ID: ask.ID, Proof: chat.Proof{Refusal: chat.ProviderAway}}, func() replica.Input {
+			w.MarkIf(p.Grant != nil && len(p.Grant.Told) > 0, codeSpent, s.Name)
+			w.Mark(codeExchanged, s.Name)
+			return replica.ProofChecked{ID: ask.ID, Proof: p.Grant.Exchange(ask.Provider.Issuer)}
+		})
+	}
+	for _, ask := range out.Refreshes {
+		s.askProvider(replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}, func() replica.Input {
+			done := w.Provider().Refresh(ask.Token)
+			done.ID, done.Date = ask.ID, s.date()
+			w.MarkIf(done.Claims.RefreshToken != "", tokenRotated, s.Name)
+			return done
+		})
+	}
+}
+
+// show puts a proof into a call, and beside the passwords that go with it.
+func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
+	if p == nil || p.Way == chat.ByPassword {
+		return
+	}
+	w.Checks.Show(in, p)
+	switch in.Secret, in.Way, typed.proof = true, p.Way, p; p.Way {
+	case chat.BySinglePassword:
+		in.Way, typed.old = chat.ByPassword, check.TokenText(p.Secret)
+	case chat.ByRescue:
+		in.Invite = p.Secret
+	case chat.ByPasskey:
+		in.Passkey = p.Passkey.Credential
+	}
+}
+
+// usualProof is what a client shows with a command, or nil. A repeat has the same proof, unless the account has lost that way.
+func (w *World) usualProof(in *replica.Call) *proofs.Proof {
+	m, unique := w.model(), plan.HashText(string(in.Device[:]))>>40<<16+in.DSeq
+	a := m.AccountFor(chat.DeviceID(in.Device), in.Command)
+	way, pos := m.UsualWay(a, in.Command, unique>>16%3 == 0), uint64(len(w.Checks.Log))
+	if way == chat.ByPassword {
+		return nil
+	}
+	switch p := w.Checks.Shown(in, way); {
+	case p != nil && p.Secret == a.Grant(way):
+		return p
+	case p != nil:
+		return &proofs.Proof{Way: chat.ByFreshProof} // the log refuses it, and the client begins again
+	case way == chat.ByProvider:
+		return w.Provider().Authorize(w.PersonOf(a), m.Provider().Issuer)
+	case way == chat.ByNewFactor:
+		return proofs.Enrolment(unique, plan.Mix(unique)%3 == 0, pos)
+	}
+	return proofs.Next(a, way, pos, 0)
+}
+
+// PersonOf is who a client's account is at the provider.
+func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
+	return w.Provider().Person(fmt.Sprint("p", a.UID))
+}
+
+// NextToken is that of the client's next device.
+func (c *Client) NextToken() chat.Token { return chat.Token(c.drawDevice(c.dev.count + 1).token) }
+
+// settleSignIns demands that who is removed at the provider loses all devices, and so does whose session is too old. That may
+// take the rest of an outage, a failed refresh, and the next one.
+func (w *World) settleSignIns() {
+	m := w.model()
+	if w.failure != nil || w.atlas.excused() || m.Level() < chat.Upkeep {
+		return
+	}
+	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)
+	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(), m.OverdueSession(end)) }
+	for limit := max(w.now, w.signIns.awayUntil) + time.Minute; w.failure == nil && owed() != "" && !w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
+		if w.now > limit {
+			w.fail("sign-in", "%s", owed())
+		}
+	}
+}
+
+// confirmProvider lets a restored cluster refresh tokens again. The old cluster has spent some of them.
+func (w *World) confirmProvider() {
+	if w.model().Provider().Issuer != "" && w.failure == nil {
+		w.operate(chat.ConfirmRestore{Epoch: w.epoch})
+		w.run(w.now + time.Second)
+		w.settleSignIns()
+	}
+}

@@ -1,0 +1,41 @@
+package sim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+
+	"parley/internal/tier"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+var signInWorlds = flag.Int("sign-in-worlds", 0, "how many worlds TestSignInUnderFaults runs; 0: a few")
+
+// Under all faults and with a failing provider, no way in is weaker than its account demands, and each proof works once.
+// Who is removed at the provider loses all devices.
+func TestSignInUnderFaults(t *testing.T) {
+	tier.Again(t, "sweeps")
+	t.Parallel()
+	met := map[Mark]int{}
+	for seed, left := uint64(0), cmp.Or(*signInWorlds, tier.Size(4, 100)); left > 0; seed++ {
+		if p := Generate(seed, Std); slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "sign-in-crowd" }) {
+			r := Run(p)
+			judge(t, fmt.Sprint("-profile=std -seed=", seed), &r)
+			for _, mark := range wantedSignInMarks {
+				met[mark] += r.Stats.Marks[mark]
+			}
+			left--
+		}
+	}
+	for _, mark := range wantedSignInMarks {
+		if t.Logf("%d times: %s", met[mark], mark); met[mark] == 0 {
+			t.Errorf("no world has met this: %s", mark)
+		}
+	}
+}
+
+var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.WayTooWeak, coverage.RemovedAtProvider,
+	"authorization code comes again after its exchange", "refresh token rotated", "request to the provider times out"}
