@@ -244,7 +244,7 @@ func (m *Model) refreshed(c chat.Refreshed) chat.Result {
 	a.endGrants()
 	m.endInvitesOf(a)
 	m.endResets(a, true)
-	if m.at.Date = c.Date; first(m.accounts, (*Account).isWarned) == nil {
+	if m.at.Date = cmp.Or(c.Date, m.at.Date); first(m.accounts, (*Account).isWarned) == nil {
 		return chat.Result{}
 	}
 	return m.tellAdministrators(fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+

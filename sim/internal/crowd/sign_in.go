@@ -145,8 +145,8 @@ func (c *signInCrowd) proved(name string, cmd chat.Command, way chat.Way) {
 	if !c.oneIn(5) {
 		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: pick(c.crowd, c.rightProof, c.rightProof, c.rightProof, c.anyProof)(name)})
 	}
-	if c.oneIn(10) {
-		c.disturb(name)
+	if c.oneIn(6) {
+		pick(c.crowd, c.disturb, c.letTimePass)(name)
 	}
 	p := c.proof(pick(c.crowd, name, name, name, c.somebody()), way)
 	if way == chat.ByNewFactor && c.oneIn(3) {
@@ -241,7 +241,9 @@ func (c *signInCrowd) grant(name string) {
 }
 
 func (c *signInCrowd) useGrant(name string, first, second Order) {
-	if c.oneIn(2) {
+	if weak := c.model.Ways(c.account(name))[0] == chat.ByPassword; weak && c.oneIn(2) {
+		c.addFactor(name)
+	} else if c.oneIn(2) {
 		c.disturb(name)
 	}
 	if c.oneIn(2) {
@@ -265,7 +267,7 @@ func (c *signInCrowd) useResetLink(name string) {
 	if c.commit(); c.oneIn(4) {
 		c.disturb(pick(c.crowd, name, c.names[0]))
 	}
-	for _, p := range []*proofs.Proof{c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByProvider, chat.ByNewFactor)), c.rightProof(name)} {
+	for _, p := range []*proofs.Proof{c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)), c.newcomer(name).Proof, c.rightProof(name)} {
 		o := c.entry(name, c.stranger(), p)
 		if o.Invite = code; p.Way != chat.ByProvider {
 			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.label()}

@@ -35,15 +35,22 @@ func (c *signInCrowd) someProvider() chat.SetProvider {
 	return chat.SetProvider{Provider: p}
 }
 
-func (c *signInCrowd) setProvider() { c.operate(c.someProvider()) }
+// setProvider then lets a stranger try the new rules.
+func (c *signInCrowd) setProvider() {
+	c.operate(c.someProvider())
+	c.run(c.newcomer("stranger"))
+}
 
 // link then tries the way in that the account had before.
 func (c *signInCrowd) link(name string) {
 	old := c.rightProof(name)
-	c.person(name).NoRefreshToken = c.oneIn(5)
+	c.person(name).NoRefreshToken = c.oneIn(3)
 	c.proved(name, chat.LinkProvider{}, chat.ByProvider)
 	if c.enter(name, old); c.model.Provider().Issuer == "" {
 		c.setProvider()
+	} else if c.person(name).NoRefreshToken {
+		c.world.Leap(25 * time.Hour)
+		c.world.SettleSignIns()
 	}
 }
 
@@ -89,7 +96,8 @@ func (c *signInCrowd) claim(string) {
 	c.run(c.newcomer(local))
 }
 
-// leaveCompany removes a person, or moves them out of the allowed domain and group. They may be back while the refusal is on its way.
+// leaveCompany removes a person, or moves them out of the allowed domain and group. The provider may be away at first, and
+// the person may be back while its refusal is on the way.
 func (c *signInCrowd) leaveCompany(name string) {
 	who := c.person(name)
 	if c.model.Subject(c.account(name)) == "" {
@@ -101,10 +109,12 @@ func (c *signInCrowd) leaveCompany(name string) {
 	if who.Outsider = c.oneIn(3); !who.Outsider {
 		c.world.Provider().Remove(who)
 	}
-	switch c.upTo(4) {
+	switch c.upTo(5) {
 	case 0:
 		c.world.Interrupt(nil, nil)
-	case 1, 2:
+	case 1:
+		c.world.CutOffProvider(1500*time.Millisecond, false)
+	case 2, 3:
 		c.world.Interrupt(nil, func() { c.enter(name, c.rightProof(name)) })
 	}
 	c.world.SettleSignIns()

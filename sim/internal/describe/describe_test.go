@@ -14,7 +14,8 @@ import (
 func TestThereAreWordsForEverything(t *testing.T) {
 	var all []string
 	for _, in := range []replica.Input{replica.Tick{}, replica.Peer{}, replica.PeerDown{}, replica.Stored{}, replica.Fetched{},
-		replica.Exported{}, replica.Loaded{}, replica.Staged{}, replica.Calls{}, replica.Verified{}, replica.Hashed{}, replica.Attach{},
+		replica.Exported{}, replica.Loaded{}, replica.Staged{}, replica.Calls{}, replica.Verified{}, replica.Hashed{}, replica.ProofChecked{}, replica.RefreshDone{},
+		replica.Attach{},
 		replica.Ack{}, replica.Detach{}, replica.Hangup{}, replica.Disk{}, replica.Resign{}, replica.Scrubbed{}, replica.Knows{}} {
 		all = append(all, Input(in))
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // jobsFeature ends worlds with commands and changes of settings in the middle of jobs: see crowd/jobs.go. It replaces the cluster, so no
-// epilogue may follow it.
+// epilogue may follow it in a plan.
 func jobsFeature() world.Feature {
 	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
 	return world.Feature{

@@ -23,7 +23,7 @@ func signInFeature() world.Feature {
 		Name: "sign-in",
 		Mix:  addSignIns,
 		Ops:  []world.Operation{{Kind: doSecure, Do: secure}, {Kind: doSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
-		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return countOps(w, doSignInCrowd) > 0 },
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return countOps(w, doSignInCrowd) > 0 && len(w.JobsDue()) == 0 },
 			Run: func(w *world.World) { w.RunSignIns(crowdCommands * countOps(w, doSignInCrowd)) }},
 	}
 }

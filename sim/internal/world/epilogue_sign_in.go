@@ -38,7 +38,7 @@ func (c signInCluster) Interrupt(orders []crowd.Order, meanwhile func()) {
 	calls, typed := c.give(lead, orders)
 	stage, last := c.r.UpTo(3), lead.Status.Raft.Last.Index
 	w.runUntil(time.Second, func() bool {
-		return w.signIns.checked > checked || lead.Status.Raft.Last.Index > last || len(calls) > 0 && len(w.Checks.Calls[lead.ID]) == 0
+		return w.signIns.checked > checked || len(calls) > 0 && (lead.Status.Raft.Last.Index > last || len(w.Checks.Calls[lead.ID]) == 0)
 	})
 	if meanwhile != nil {
 		meanwhile()
