@@ -19,7 +19,7 @@ import (
 
 var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs; 0: a few")
 
-// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In every fifth, the crowd
+// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In four of twenty, the crowd
 // tries the ways to sign in instead.
 func rulesPlan(seed uint64) Plan {
 	p := Plan{Format: 1, Profile: Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond), Knobs: plan.PlainKnobs(),
@@ -28,7 +28,7 @@ func rulesPlan(seed uint64) Plan {
 		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
 	}
 	kind := plan.OpKind("crowd")
-	if seed%5 == 4 {
+	if seed%20 >= 16 {
 		kind = "sign-in-crowd"
 	}
 	for id := range uint64(10) {
@@ -47,6 +47,9 @@ func TestRules(t *testing.T) {
 	lacksSome := func() bool { return ran == seed && *ruleWorlds == 0 && !t.Failed() && len(unmet(met)) > 0 }
 	for ; seed < least || seed < 64 && lacksSome(); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if seed >= least {
+				t.Logf("not met yet: %q", unmet(met))
+			}
 			w := Options{}.newWorld(rulesPlan(seed))
 			w.Live()
 			r := w.Result()

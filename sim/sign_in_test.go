@@ -21,9 +21,9 @@ func TestSignInUnderFaults(t *testing.T) {
 	t.Parallel()
 	met := map[Mark]int{}
 	for seed, left := uint64(0), cmp.Or(*signInWorlds, tier.Size(4, 100)); left > 0; seed++ {
-		if p := Generate(seed, Std); slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "sign-in-crowd" }) {
+		if p := Generate(seed, Profile(*profileFlag)); slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == "sign-in-crowd" }) {
 			r := Run(p)
-			judge(t, fmt.Sprint("-profile=std -seed=", seed), &r)
+			judge(t, fmt.Sprint("-profile=", *profileFlag, " -seed=", seed), &r)
 			for _, mark := range wantedSignInMarks {
 				met[mark] += r.Stats.Marks[mark]
 			}

@@ -28,7 +28,7 @@ func signInFeature() world.Feature {
 	}
 }
 
-// addSignIns replaces a third of the ops in a ninth of the plans, and gives the larger ones a crowd in place of their jobs. It leaves out plans
+// addSignIns replaces a third of the ops in a ninth of the plans, and gives these a crowd in place of their jobs. It leaves out plans
 // in which days pass, because the judge has no rule for sessions that end by age.
 func addSignIns(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.DaysPass }) {
@@ -41,7 +41,7 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = doSecure
 		}
 	}
-	for i := uint64(0); i < 3 && p.Profile != plan.Lite; i++ {
+	for i := uint64(0); i == 0 || i < 3 && p.Profile != plan.Lite; i++ {
 		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + 1<<20 + i, Kind: doSignInCrowd})
 	}
 	world.AimAtSignIns(p, r)
