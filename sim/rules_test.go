@@ -135,7 +135,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
 
-	"Signup":        {chat.FactorNeeded},
+	"Signup":        {chat.FactorNeeded, chat.CompanySignIn},
 	"Login":         {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
 	"UseReset":      {chat.CodeNeeded},
 	"SignIn":        {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted, chat.NoSuchReset, chat.CodeNeeded},

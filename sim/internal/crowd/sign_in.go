@@ -46,7 +46,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	c.setProvider()
 	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.guessCodes,
-		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.letTimePass, c.overtakeProof,
+		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore, c.letTimePass, c.overtakeProof,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
 	for ; c.left > 0 && !cluster.Over(); c.left-- {
 		name := c.somebody()
@@ -300,6 +300,20 @@ func (c *signInCrowd) changeSetting(name string) {
 	}
 	c.operate(chat.Set{Name: choices[0], Value: pick(c.crowd, choices[1:]...)})
 	c.enter(name, &proofs.Proof{})
+}
+
+// requireMore signs somebody up with a password, and then asks for more than that. Mostly it does so only for a while.
+func (c *signInCrowd) requireMore(string) {
+	name, setting := fmt.Sprint("n", c.next()), pick(c.crowd, "second-factor", "company-sign-in")
+	c.administrator()
+	c.signup(name, chat.InviteHash{})
+	c.commit()
+	c.operate(chat.Set{Name: setting, Value: "required"})
+	c.signup(name+"b", chat.InviteHash{})
+	c.enter(name, &proofs.Proof{})
+	if pick(c.crowd, c.grant, c.useResetLink, c.addFactor, c.link)(name); !c.oneIn(5) {
+		c.operate(chat.Set{Name: setting, Value: "optional"})
+	}
 }
 
 func (c *signInCrowd) letTimePass(name string) {
