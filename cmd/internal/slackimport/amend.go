@@ -162,7 +162,7 @@ func (a *amendment) placeFiles(revised bool) [][]*file {
 	var unpaired []*file
 	for i, m := range a.have {
 		for _, f := range m.Files {
-			own := &file{name: f.Name, mediaType: f.Type, size: f.Size, id: f.ID, lost: f.State == chat.FileLost}
+			own := &file{name: f.Name, mediaType: f.Type, size: f.Size, id: f.ID, lost: f.State == chat.FileLost, origin: a.t.originOf(f.ID, m)}
 			placed[i], unpaired = append(placed[i], own), append(unpaired, own)
 		}
 	}

@@ -38,7 +38,10 @@ type file struct {
 	earlier bool // an earlier run has sent its message, and nothing tells whether with this file
 	hidden  bool // by the free plan
 
-	needsSize bool // a stored file of another size is not this one: the export has it with the size that Slack tells, or has a page for it
+	// For isFailedCopyOf.
+	needsSize bool   // the export has it with the size that Slack tells, so a stored file of another size is not this one
+	pageSize  int64  // of the page that the export has in its place, or 0
+	origin    origin // of a stored file
 }
 
 func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
@@ -105,7 +108,10 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 	f.size, f.hidden = shared.Size.Number(), shared.Mode == "hidden_by_limit"
 	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
 	isPage := f.upload != nil && isSavedPage(f.upload, shared)
-	f.needsSize = isPage || f.upload != nil && f.upload.Size == f.size
+	if isPage {
+		f.pageSize = f.upload.Size
+	}
+	f.needsSize = f.upload != nil && f.upload.Size == f.size
 	failedCopy := isPage || f.upload != nil && f.upload.Size == 0 && f.size > 0
 	switch {
 	case failedCopy && b.Download != nil && err == nil && atSlack(link):
