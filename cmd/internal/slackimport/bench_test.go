@@ -2,8 +2,12 @@ package slackimport
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/cmd/internal/slacktest"
 )
 
 // BenchmarkBothPasses reads and converts 10,000 records as Slack's editor writes them.
@@ -24,6 +28,24 @@ func BenchmarkBothPasses(b *testing.B) {
 			_, err = read.DryRun(b.Context(), nil, Options{})
 		}
 		if err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkFirstPass checks a zip with 100,000 messages. That is most of the importer's work for a later export.
+func BenchmarkFirstPass(b *testing.B) {
+	path := filepath.Join(b.TempDir(), "export.zip")
+	if _, err := slacktest.WriteFile(path, 100_000); err != nil {
+		b.Fatal(err)
+	}
+	for b.Loop() {
+		archive, err := slackarchive.Open(path)
+		if err != nil {
+			b.Fatal(err)
+		}
+		_, err = Read(b.Context(), archive)
+		if archive.Close(); err != nil {
 			b.Fatal(err)
 		}
 	}

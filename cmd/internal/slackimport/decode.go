@@ -65,11 +65,7 @@ func (d *decodedDay) decode(ctx context.Context) error {
 		piece = nil
 		return ctx.Err()
 	}
-	err := d.Records(func(raw []byte, at slackarchive.Place) error {
-		m, err := slackarchive.Decode[slackarchive.Message](raw)
-		if err != nil {
-			return d.Refuse(at, err)
-		}
+	err := d.Messages(func(m *slackarchive.Message, raw []byte, at slackarchive.Place) error {
 		if piece = append(piece, decoded{m, at, !utf8.Valid(raw)}); len(piece) < pieceRecords && at.Offset+int64(at.Size)-piece[0].at.Offset < pieceBytes {
 			return nil
 		}

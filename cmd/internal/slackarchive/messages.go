@@ -1,0 +1,84 @@
+package slackarchive
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Records scans each record to find its end, and Decode scans it again. Nearly all day files are small, so Messages reads those
+// whole and scans them once. It leaves large and faulty files to Records, which has the words for all errors.
+
+const smallFile = 1 << 20
+
+var (
+	smallTexts      = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+	errNeedsRecords = errors.New("the file is large or faulty")
+)
+
+// Messages is Records for a day file, and also decodes each record.
+func (f *File) Messages(each func(m *Message, record []byte, at Place) error) error {
+	given, err := f.scanOnce(each)
+	if !errors.Is(err, errNeedsRecords) {
+		return err
+	}
+	return f.Records(func(record []byte, at Place) error {
+		if at.Offset < given {
+			return nil
+		}
+		m, err := Decode[Message](record)
+		if err != nil {
+			return f.Refuse(at, err)
+		}
+		return each(m, record, at)
+	})
+}
+
+// scanOnce returns the offset up to which it has given the records to each.
+func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, _ error) {
+	buffer := smallTexts.Get().(*bytes.Buffer)
+	defer smallTexts.Put(buffer)
+	if buffer.Reset(); !f.readSmall(buffer) {
+		return 0, errNeedsRecords
+	}
+	text := buffer.Bytes()
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), tolerant)
+	if first, err := d.ReadToken(); err != nil || first.Kind() != '[' {
+		return 0, errNeedsRecords
+	}
+	for given = d.InputOffset(); d.PeekKind() != ']'; given = d.InputOffset() {
+		var m Object[Message]
+		if json.UnmarshalDecode(d, &m) != nil {
+			return given, errNeedsRecords
+		}
+		record := bytes.TrimLeft(text[given:d.InputOffset()], ", \t\r\n")
+		if tooDeep(record) {
+			return given, errNeedsRecords
+		}
+		if err := each(&m.Is, record, Place{d.InputOffset() - int64(len(record)), int32(len(record))}); err != nil {
+			return given, err
+		}
+	}
+	if string(bytes.Trim(text[given:], " \t\r\n")) != "]" {
+		return given, errNeedsRecords
+	}
+	return given, nil
+}
+
+// readSmall says whether it has read the whole text.
+func (f *File) readSmall(into *bytes.Buffer) bool {
+	if f.Size >= smallFile {
+		return false
+	}
+	c, err := f.Text()
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	n, err := into.ReadFrom(io.LimitReader(c, smallFile))
+	return err == nil && n < smallFile
+}
