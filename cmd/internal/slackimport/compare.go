@@ -59,6 +59,11 @@ func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMes
 		errgroup.Group
 		list []chat.ImportedMessage
 	}
+	if r.storeMayLag && len(ordinals) > 0 {
+		if err := r.awaitStore(); err != nil {
+			return err
+		}
+	}
 	chunks := slices.Collect(slices.Chunk(ordinals, min(max(pageBytes/r.site.MaxBody, 1), 2048)))
 	pages := make([]page, len(chunks))
 	ctx, cancel := context.WithCancel(r.ctx)

@@ -43,3 +43,36 @@ func TestVerifyFindsAnotherText(t *testing.T) {
 		wantAll(t, c.runs((*Export).Verify, team(record(1, "U1", "b")), asAda).Verdict(), "would lose 1 changed message.")
 	})
 }
+
+// tracedCluster lists the calls that read.
+type tracedCluster struct {
+	*cluster
+	calls []string
+}
+
+func (c *tracedCluster) Site(ctx context.Context) (chat.ImportSite, error) {
+	c.calls = append(c.calls, "site")
+	return c.cluster.Site(ctx)
+}
+
+func (c *tracedCluster) Read(ctx context.Context, id chat.ConversationID, ordinals []uint64) ([]chat.ImportedMessage, error) {
+	if id == 0 {
+		c.calls = append(c.calls, "wait")
+	} else {
+		c.calls = append(c.calls, "read")
+	}
+	return c.cluster.Read(ctx, id, ordinals)
+}
+
+// An import waits for the store before it reads back what a site tells of, and only then.
+func TestReadBackWaitsForTheStore(t *testing.T) {
+	c := &tracedCluster{cluster: newCluster(t)}
+	c.imports(team(record(1, "U1", "a")), Options{})
+	later, err := team(record(1, "U1", "a"), record(2, "U1", "b")).read()
+	if err == nil {
+		_, err = later.Import(t.Context(), c, Options{})
+	}
+	if want := []string{"site", "site", "wait", "read", "site", "wait", "read"}; err != nil || !slices.Equal(c.calls, want) {
+		t.Errorf("got %v, %v, want %v", c.calls, err, want)
+	}
+}

@@ -55,6 +55,7 @@ type run struct {
 	mode mode
 
 	readsBack     bool              // a server of 0.3 cannot
+	storeMayLag   bool              // behind the site: see awaitStore
 	update, steps uint64            // see chat.LateImport
 	failures      map[uint64]string // why downloads have failed, by the file's key
 	failed        error             // see change
@@ -113,7 +114,7 @@ func (r *run) do(x *Export, steps ...func() error) (*Report, error) {
 	return r.describe(), nil
 }
 
-// readSite also waits until all that it tells of can be read back.
+// readSite also finds out whether the server can read messages back. From level 8 on, all can.
 func (r *run) readSite() (site chat.ImportSite, err error) {
 	if r.to == nil {
 		site = chat.New(chat.DefaultSettings()).ImportSite()
@@ -125,11 +126,23 @@ func (r *run) readSite() (site chat.ImportSite, err error) {
 	if site, err = r.to.Site(ctx); err != nil {
 		return site, err
 	}
-	if _, err = r.to.Read(ctx, 0, nil); errors.Is(err, errors.ErrUnsupported) {
-		return site, nil
+	if r.storeMayLag = true; site.Level < chat.Upkeep {
+		if err = r.awaitStore(); errors.Is(err, errors.ErrUnsupported) {
+			return site, nil
+		}
 	}
 	r.readsBack = true
 	return site, err
+}
+
+// awaitStore waits until all that the site tells of can be read back. While people write, that takes about half a second,
+// so it is put off until something is read.
+func (r *run) awaitStore() error {
+	ctx, stop := context.WithTimeout(r.ctx, callTime)
+	defer stop()
+	_, err := r.to.Read(ctx, 0, nil)
+	r.storeMayLag = err != nil
+	return err
 }
 
 // refresh learns how far the conversations are now.
