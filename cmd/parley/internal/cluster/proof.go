@@ -52,7 +52,7 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 		return q
 	case problem.HasCode(refusal, string(chat.FactorNeeded)):
 		q := s.NewApp(ctx, c.Name)
-		q.Text[0] = "This team requires a second factor. " + q.Text[0]
+		q.Text[0] = "This team requires a second factor. Add this key to an authenticator app:"
 		return q
 	case problem.HasCode(refusal, string(chat.BadCode), string(chat.CodeUsed), string(chat.CodesLocked)):
 		p := problem.From(refusal)
@@ -126,6 +126,9 @@ func (s *Session) page(ctx context.Context) (page string) {
 	}
 	defer visitor.Close()
 	for _, server := range visitor.Status(ctx) {
+		if server.Policy.Passkeys { // they do not work at an IP address
+			server.Page = strings.Replace(server.Page, "http://127.0.0.1:", "http://localhost:", 1)
+		}
 		if page == "" || strings.HasPrefix(server.Page, "https://") {
 			page = cmp.Or(server.Policy.SignInPage, server.Page)
 		}

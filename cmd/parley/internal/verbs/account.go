@@ -44,6 +44,7 @@ func loginCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	var c cluster.Login
 	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Log in. A bot gives its token in the place of a password. If the account has a second factor, login asks for a code.
 
 With --browser, login prints an address and a code. Sign in there, type the code, and this terminal is logged in.
@@ -54,8 +55,8 @@ That needs no NAME. Where people sign in with their company's account or a passk
 				server, _ := a.AnyServer(cmd.Context()) // without one, the name is missing as ever
 				c.Browser = cluster.OffersBrowser(server.Policy)
 			}
-			if err := args(cobra.ExactArgs(1))(cmd, list); err != nil && (len(list) > 0 || !c.Browser) {
-				return err
+			if len(list) == 0 && !c.Browser {
+				return &problem.Error{Exit: exit.Usage, Text: "something is missing: it is parley login NAME", Hint: "parley login --help"}
 			}
 			c.Name = strings.Join(list, "")
 			return logIn(cmd.Context(), a, c, pw)
