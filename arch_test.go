@@ -212,7 +212,7 @@ var rooms = []room{
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
-		"cmd/internal/hinttest internal/onetime core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+		"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/sha256"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -11,18 +12,21 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/oidctest"
 	"parley/internal/onetime"
+	"parley/internal/openid"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/realnettest"
 	"parley/realnet/trust"
+	"parley/realnet/wire"
 )
 
 // signInRoom is a cluster with passwords, and the account ada in the profile "desk".
 type signInRoom struct{ *room }
 
 func newSignInRoom(t *testing.T) signInRoom {
-	tier.Slow(t)
 	r := signInRoom{newRoom(t, false)}
 	r.script("desk", exit.OK, "signup ada --password-stdin", render.SignupDone)
 	return r
@@ -76,6 +80,7 @@ func (s *sitter) scan() (seed string) {
 
 // Single commands add an app and ask for codes. A script is told what is missing, and an administrator helps after a loss.
 func TestTerminalSecondFactor(t *testing.T) {
+	tier.Slow(t)
 	r := newSignInRoom(t)
 	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
 	s := r.sit("desk", "factor add")
@@ -106,6 +111,7 @@ func TestTerminalSecondFactor(t *testing.T) {
 
 // Where a factor is required, 1|NAME adds one, and 2|NAME asks for its code. Only an operator's rescue link needs none.
 func TestLineModeSecondFactor(t *testing.T) {
+	tier.Slow(t)
 	r := newSignInRoom(t)
 	r.operate(chat.Set{Name: "second-factor", Value: "required"})
 	r.script("desk", exit.OK, "whoami", "parley factor add")
@@ -137,6 +143,7 @@ func TestLineModeSecondFactor(t *testing.T) {
 
 // A browser's approval logs a terminal in, and deletes its account, also where the browser has to take over for that.
 func TestTerminalApprovedInABrowser(t *testing.T) {
+	tier.Nightly(t, "signin")
 	r := newSignInRoom(t)
 	cfg := client.Config{Servers: r.servers.addresses(), Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: time.Minute}
 	browser, err := client.New(cfg)
@@ -162,12 +169,58 @@ func TestTerminalApprovedInABrowser(t *testing.T) {
 	r.script("laptop", exit.NoSuch, "login ada --password-stdin", "no such user")
 }
 
+// Somebody with company sign-in is led to the browser by parley login and by 2|NAME, and deletes the account without a password.
+func TestTerminalOfALinkedAccount(t *testing.T) {
+	tier.Nightly(t, "signin")
+	r, provider := newSignInRoom(t), oidctest.Start()
+	defer provider.Close()
+	provider.Add("cy", nil)
+	home, options := r.servers.nodes[0].home, openid.Options{Page: "http://localhost", SecretMark: openid.MarkOf(oidctest.ClientSecret)}
+	ok(t, os.WriteFile(filepath.Join(home, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
+	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
+	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true, Options: options.String(), Epoch: 1}})
+	proof := openid.NewProof()
+	redirect, err := realnet.AskProvider(t.Context(), home, &wire.ProviderRequest{Challenge: proof.Challenge()})
+	ok(t, err)
+	proof.Code = provider.Code(redirect.GetAddress(), "cy")
+	browser := realnettest.NewPerson("cy", "", r.servers.addresses())
+	defer browser.Close()
+	inBrowser := func(cmd chat.Command, way chat.Way, proof string) {
+		browser.Secrets.Way, browser.Secrets.Proof = way, proof
+		if reply, err := browser.Command(t.Context(), cmd); err != nil || reply.Code != "" {
+			t.Fatalf("%T: %s, %v", cmd, reply.Code, err)
+		}
+	}
+	approve := func(s *sitter, done string) {
+		s.see("http://localhost/approve")
+		code, _ := chat.ParseApproval(codeText.FindString(s.see("Waiting")))
+		inBrowser(chat.ApproveDevice{Code: code}, chat.ByPassword, "")
+		s.see(done)
+	}
+	inBrowser(chat.SignIn{Name: "cy"}, chat.ByProvider, proof.JSON())
+	r.operate(chat.SetRole{Name: "cy", Admin: true})
+
+	r.script("one", exit.Refused, "login cy --password-stdin", "--browser")
+	approve(r.sit("one", "login"), "logged in as cy")
+	r.script("one", exit.Refused, "passwd", "has no password here")
+	approve(r.sit("one", "user reset-factors ada"), "no second factor")
+	s := r.sit("two", "")
+	s.answer(askDoor, "2|cy")
+	s.answer("Password: ", "")
+	approve(s, render.LoginDone)
+	s.answer("shows all commands", "\\delete")
+	s.answer(render.AskDelete, "y")
+	s.answer("Password: ", "")
+	approve(s, render.AccountDeleted)
+}
+
 // A message that waits in the outbox when its session ends is kept for the account, and sent once when its author says so.
 func TestUnsentMessageSurvivesItsSession(t *testing.T) {
+	tier.Slow(t)
 	r := newSignInRoom(t)
 	for _, next := range []string{"login ada --password-stdin", "line mode"} {
 		r.servers.stop()
-		s := r.sit("desk", "")
+		s := r.sit("desk", "--timeout 2s") // no server is there to wait for
 		s.answer("shows all commands", "@ada before "+next)
 		s.answer("pending", "\\quit")
 		r.ends(s, exit.Unknown)
