@@ -38,6 +38,7 @@ var allFigures = []figure{
 	{"files-start", []string{"--start 1 --tls --connections 32 --files start --stored-files 0,100000"}},
 	{"push-channel", []string{"--start 3 --tls --connections 4 --rate 200 --push channel --service-ms 0,100 --rounds 9"}},
 	{"push-silent", []string{"--start 3 --tls --connections 1 --push silent --rate 5 --rounds 5"}},
+	{"sign-ins", []string{"--start 3 --tls --connections 4 --rate 200 --sign-ins 200 --rounds 5"}},
 	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 1000000 --erase account,retention,room --purge-after 10s,10s,2m"}},
 	{"retention", []string{"--start 1 --connections 8 --rate 500 --retention 20s --purge-after 10s --duration 200s"}},
 	{"people", []string{"people --people 500,2000,5000"}},

@@ -262,6 +262,15 @@ func TestSilentProvider(t *testing.T) {
 	}
 }
 
+// A provider whose configuration can be read, but which gives no answer to a code, does not pass Check.
+func TestCheckOfSilentProvider(t *testing.T) {
+	f := start(t, "", Options{})
+	f.behave(at(oidctest.TokenPath, oidctest.Hang))
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	wantError(t, f.Check(ctx, oidctest.ClientSecret), chat.ProviderAway, "no answer in time")
+}
+
 // A used code is refused, and the provider sees it only as often as a browser has sent it.
 func TestReplayedCode(t *testing.T) {
 	f := start(t, "", Options{})

@@ -80,7 +80,7 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 	proof := NewProof()
 	proof.Code = rand.Text()
 	d, _, err := c.exchange(oidc.ClientContext(ctx, c.http), secret, proof)
-	if d != nil && !errors.Is(err, errClientRefused) {
+	if d != nil && ctx.Err() == nil && !errors.Is(err, errClientRefused) {
 		return nil
 	}
 	return c.forLog(err, secret)

@@ -19,7 +19,7 @@ const answer = new Provider(issuer, {
     accountId: sub,
     claims: () => ({ sub, preferred_username: sub, email: `${sub}@example.com`, email_verified: true }),
   },
-}).callback();
+}).on('grant.success', () => console.log('issued tokens')).callback();
 
 server.on('request', (request, response) => {
   const url = new URL(request.url, issuer);

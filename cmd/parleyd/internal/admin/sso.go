@@ -80,8 +80,11 @@ func readProvider(ctx context.Context, data string) (p chat.Provider, lockedOut 
 
 const ssoIsOff = "company sign-in is off"
 
-func refreshInterval(p chat.Provider) realnet.Lifetime {
-	return realnet.Lifetime(cmp.Or(time.Duration(p.RefreshSec)*time.Second, time.Hour))
+func refreshInterval(p chat.Provider) string { return shortDuration(time.Duration(p.RefreshNs())) }
+
+// shortDuration writes 1h for 1h0m0s.
+func shortDuration(d time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }
 
 func (f *ssoFlags) show(ctx context.Context) error {
@@ -92,7 +95,7 @@ func (f *ssoFlags) show(ctx context.Context) error {
 	case f.json:
 		err = json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "issuer": p.Issuer, "client_id": p.ClientID, "name": p.Name, "url": o.Page,
 			"domains": append([]string{}, p.Domains...), "groups": append([]string{}, p.Groups...), "everybody": p.Everybody, "groups_claim": claim,
-			"scopes": append([]string{}, o.Scopes...), "refresh_every_ms": time.Duration(refreshInterval(p)).Milliseconds()})
+			"scopes": append([]string{}, o.Scopes...), "refresh_every_ms": time.Duration(p.RefreshNs()).Milliseconds()})
 	case p.Issuer == "":
 		_, err = fmt.Fprintln(f.io.Out, ssoIsOff)
 	default:

@@ -34,7 +34,7 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 		return err
 	}
 	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLife,
-		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded", name, f.rescueLife))
+		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded", name, shortDuration(life)))
 }
 
 // createLink gives the command that makes code a reset link or a rescue link, and returns it as linkWriter does.

@@ -1,0 +1,66 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"net/http"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parley/internal/oidctest"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// With each of two real providers, a person signs in, stays signed in while the refresh token rotates, and is signed out after a removal.
+// Both providers give the address only through UserInfo, and take each token once.
+func TestRealProviders(t *testing.T) {
+	tier.Nightly(t, "signin")
+	for _, provider := range []struct {
+		tool, nameField string
+		buttons         []string
+		issues          string // is in its log for each request for tokens
+	}{
+		{"oidc-provider", "login", []string{"Sign-in", "Continue"}, "issued tokens"},
+		{"zitadel-oidc", "username", []string{"Login"}, "path=/oauth/token"},
+	} {
+		t.Run(provider.tool, func(t *testing.T) {
+			const name = "test-user2"
+			tool, c := tier.Tool(t, provider.tool), startCluster(t, 1)
+			c.awaitLevel()
+			page := strings.TrimSuffix(c.pageOf(1), "/")
+			log := proctest.Start(t, exec.Command(tool, oidctest.ClientID, oidctest.ClientSecret, page+"/signin")).Log
+			var issuer []string
+			realnettest.Until(t, "the provider to listen", func() bool {
+				issuer = regexp.MustCompile(`issuer (http://\S+)\n`).FindStringSubmatch(log.String())
+				return issuer != nil
+			})
+			set := exec.Command(program(t, "parleyd"), "sso", "set", "--data", c.dir(1), "--issuer", issuer[1], "--client-id", oidctest.ClientID,
+				"--client-secret-file", "-", "--name", "Acme", "--allow-domain", "example.com,zitadel.ch", "--refresh-every", "1s")
+			set.Stdin = strings.NewReader(oidctest.ClientSecret)
+			proctest.Output(t, set)
+
+			p := open(t, page)
+			p.follow("button", "Continue with Acme")
+			p.until("(all(`[name=${$[0]}]`)[0].value = $[1]) && (all('[name=password]')[0].value = 'verysecure')", provider.nameField, name)
+			for _, label := range provider.buttons {
+				p.follow("button", label)
+			}
+			p.click("Start chatting")
+			p.sees("#account", name)
+
+			before := strings.Count(log.String(), provider.issues)
+			realnettest.Until(t, "three refreshes", func() bool { return strings.Count(log.String(), provider.issues) >= before+3 })
+			p.say("still here")
+			p.shows("still here")
+
+			answer, err := http.Post(strings.TrimSuffix(issuer[1], "/")+"/remove?name="+name, "", nil)
+			check(t, err)
+			answer.Body.Close()
+			p.sees("#signin", "signed out by")
+		})
+	}
+}
