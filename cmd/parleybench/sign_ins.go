@@ -3,9 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,14 +21,14 @@ import (
 )
 
 // The benchmark of company sign-in. While others send, many browsers return from the provider at the same moment. Each posts its
-// code to the page of one of the servers, over a new TLS connection.
+// code to the page of one of the servers, over the connection on which it has asked for the provider's address.
 
-var signInBenchmark = tableBenchmark{"sign-ins at once | the provider | all are answered after | others' sends meanwhile | p50 | p99 | slowest | p99 at rest | failed", timeSignIns}
+var signInBenchmark = tableBenchmark{"sign-ins at once | the provider | all are answered after | others' sends meanwhile | p50 | p99 | slowest | p99 at rest | failed | elections", timeSignIns}
 
 // company is a provider, and the cluster that uses it.
 type company struct {
 	provider *oidctest.Provider
-	client   *openid.Client // makes the addresses that a page would ask for
+	config   chat.Provider
 	pages    []string
 	people   int
 }
@@ -41,11 +41,11 @@ func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 		if err := c.connect(ctx, own); err != nil {
 			return err
 		}
-		defer c.client.Close()
 		l.timeline = &timeline{}
 		l.begin()
 		wait(ctx, o.warmup, nil)
 		l.window.open()
+		term := own.weigh(ctx).term
 		rest, bursts, err := c.run(ctx, o, own)
 		l.window.close()
 		l.stop()
@@ -58,8 +58,8 @@ func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 				took = append(took, s.to-s.from)
 			}
 			sends := l.timeline.within(during)
-			return fmt.Sprintf("%d | %s | %s | %s | %s ms | %s ms | %s ms | %s ms | %d", o.signIns, provider, msText(median(took)), gauge.Thousands(float64(sends.Count)),
-				gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max), gauge.Digits(l.timeline.within(rest).P99), l.tally.failed())
+			return fmt.Sprintf("%d | %s | %s | %s | %s ms | %s ms | %s ms | %s ms | %d | %d", o.signIns, provider, msText(median(took)), gauge.Thousands(float64(sends.Count)),
+				gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max), gauge.Digits(l.timeline.within(rest).P99), l.tally.failed(), own.weigh(ctx).term-term)
 		}
 		rows = []string{row("answers", bursts[:o.rounds]), row("never answers", bursts[o.rounds:])}
 		return nil
@@ -82,78 +82,108 @@ func (c *company) connect(ctx context.Context, own *cluster) error {
 	if err != nil {
 		return err
 	}
-	c.client = openid.New(chat.Provider{Issuer: c.provider.Issuer, ClientID: oidctest.ClientID, Domains: []string{"example.com"},
-		Options: openid.Options{Page: c.pages[0]}.String(), Epoch: home.Epoch})
+	c.config = chat.Provider{Issuer: c.provider.Issuer, ClientID: oidctest.ClientID, Domains: []string{"example.com"},
+		Options: openid.Options{Page: c.pages[0]}.String(), Epoch: home.Epoch}
 	return c.refreshEvery(ctx, own, time.Hour)
 }
 
 func (c *company) refreshEvery(ctx context.Context, own *cluster, interval time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	p := c.client.Provider()
+	p := c.config
 	p.RefreshSec = int64(interval / time.Second)
-	_, err := realnet.Operate(ctx, own.replicas[0].dir, chat.SetProvider{Provider: p})
-	return err
+	for _, server := range own.replicas { // each answers once it has applied the change
+		if _, err := realnet.Operate(ctx, server.dir, chat.SetProvider{Provider: p}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, bursts []span, err error) {
-	for round, want := 0, "CLASS_APPLIED"; round <= o.rounds; round++ {
+	for round, want := 0, chat.OK; round <= o.rounds; round++ {
 		if round == o.rounds {
-			want = string(chat.ProviderAway)
+			want = chat.ProviderAway
 			c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Hang}})
 			if err := c.refreshEvery(ctx, own, time.Second); err != nil {
 				return nil, nil, err
 			}
 		}
+		people := make([]*employee, o.signIns)
+		for i := range people {
+			c.people++
+			people[i] = &employee{provider: c.provider, name: fmt.Sprint("person", c.people), page: c.pages[i%len(c.pages)], browser: &http.Transport{TLSClientConfig: anyKey}}
+			c.provider.Add(people[i].name, nil)
+			if err := people[i].redirect(ctx); err != nil {
+				return nil, nil, err
+			}
+		}
 		wait(ctx, o.settle, nil)
-		rest = append(rest, span{clock() - o.settle/2, clock()})
-		burst, err := c.signIn(ctx, o.signIns, want)
-		if err != nil {
+		var posting sync.WaitGroup
+		errs, begin := make([]error, len(people)), clock()
+		for i, e := range people {
+			posting.Go(func() { errs[i] = e.signIn(ctx, want) })
+		}
+		posting.Wait()
+		if err := cmp.Or(errs...); err != nil {
 			return nil, nil, err
 		}
-		bursts = append(bursts, burst)
+		rest, bursts = append(rest, span{begin - o.settle/2, begin}), append(bursts, span{begin, clock()})
 	}
 	return rest, bursts, nil
 }
 
-// signIn posts the codes of n new people at once. Each answer must contain want.
-func (c *company) signIn(ctx context.Context, n int, want string) (span, error) {
-	proofs := make([]openid.Proof, n)
-	for i := range proofs {
-		c.people++
-		name := fmt.Sprint("person", c.people)
-		c.provider.Add(name, nil)
-		proofs[i] = openid.NewProof()
-		address, err := c.client.Address(ctx, name, proofs[i].Challenge(), false)
-		if err != nil {
-			return span{}, err
-		}
-		proofs[i].Code = c.provider.Code(address, name)
-	}
-	var posting sync.WaitGroup
-	errs, begin := make([]error, n), clock()
-	for i, proof := range proofs {
-		posting.Go(func() { errs[i] = postProof(ctx, c.pages[i%len(c.pages)], proof, want) })
-	}
-	posting.Wait()
-	return span{begin, clock()}, cmp.Or(errs...)
+// employee makes the requests of a page that signs in.
+type employee struct {
+	provider   *oidctest.Provider
+	name, page string
+	browser    *http.Transport
+	proof      openid.Proof
 }
 
-func postProof(ctx context.Context, page string, proof openid.Proof, want string) error {
-	body := fmt.Sprintf(`{"signIn": {"label": "bench"}, "way": "WAY_PROVIDER", "proof": %q}`, proof.JSON())
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, page+"/api/session", strings.NewReader(body))
+func (e *employee) redirect(ctx context.Context) error {
+	e.proof = openid.NewProof()
+	answer, err := e.post(ctx, "/api/provider", fmt.Sprintf(`{"state": %q, "challenge": %[1]q}`, e.proof.Challenge()))
+	if answer.Address == "" {
+		return cmp.Or(err, fmt.Errorf("no address of the provider: %s", answer.Code))
+	}
+	e.proof.Code = e.provider.Code(answer.Address, e.name)
+	return nil
+}
+
+// signIn gets another code, once, if a leader has spent the first and was then replaced.
+func (e *employee) signIn(ctx context.Context, want chat.Code) error {
+	defer e.browser.CloseIdleConnections()
+	for repeated := false; ; repeated = true {
+		answer, err := e.post(ctx, "/api/session", fmt.Sprintf(`{"signIn": {"label": "bench"}, "way": "WAY_PROVIDER", "proof": %q}`, e.proof.JSON()))
+		switch {
+		case err != nil || answer.Code == want:
+			return err
+		case answer.Code != chat.ProofSpent || repeated:
+			return fmt.Errorf("a sign-in has got %q, want %q", answer.Code, want)
+		}
+		if err := e.redirect(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+type signInAnswer struct {
+	Code    chat.Code
+	Address string
+}
+
+func (e *employee) post(ctx context.Context, path, body string) (answer signInAnswer, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.page+path, strings.NewReader(body))
 	if err != nil {
-		return err
+		return answer, err
 	}
-	request.Header.Set("Origin", page)
-	answer, err := (&http.Transport{TLSClientConfig: anyKey, DisableKeepAlives: true}).RoundTrip(request)
+	request.Header.Set("Origin", e.page)
+	response, err := e.browser.RoundTrip(request)
 	if err != nil {
-		return err
+		return answer, err
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err == nil && !strings.Contains(string(text), want) {
-		err = fmt.Errorf("a sign-in has got %s, want %s", text, want)
-	}
-	return err
+	defer response.Body.Close()
+	err = json.NewDecoder(response.Body).Decode(&answer)
+	return answer, err
 }
