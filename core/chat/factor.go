@@ -147,6 +147,10 @@ func (AddFactor) apply(s *State, x execution) {
 	if x.out.Result.Code = cmp.Or(s.refuseFactors(a), unproved, s.refuseEnrolment(x.at, a, x.evidence.Proof)); x.out.Result.Code != OK {
 		return
 	}
+	if n := x.evidence.Proof.Factor; n.Seed != "" && a.factors().app.id != 0 || n.Recovery != "" && a.hasFactors() {
+		s.endGrants(a) // or whoever has the replaced ones could replace these in turn
+		s.endOtherProofs(x.device)
+	}
 	if s.spendProof(x, a); in.way == ByPassword { // or the next step would ask for a code, and this one's is used
 		in.way = ByNewFactor
 		s.signIns.put(s, in)

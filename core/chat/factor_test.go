@@ -185,3 +185,32 @@ func TestFateOfFactors(t *testing.T) {
 		equal(t, name+": rows", w.reload().byUID(ada).hasFactors(), name == "suspended")
 	}
 }
+
+// Who has just used a stolen app or recovery code can do nothing with that proof once the owner has replaced it.
+func TestReplacedFactorEndsProofsAndGrants(t *testing.T) {
+	for _, n := range []NewFactor{{Seed: "another seed of an app"}, {Recovery: recoveryHashes("second")}} {
+		w := withApp(t)
+		w.asAda("thief", loginAda, w.codeOf(101), OK)
+		w.asAda("thief", CreateSinglePassword{InviteHash{1}}, nil, OK)
+		w.asAda("ada", AddFactor{}, &Proof{Way: ByNewFactor, Factor: n}, OK)
+		w.asAda("thief", AddFactor{}, newApp(), ProofNeeded)
+		_, _, left := w.s.SinglePassword("ada", w.at.Time)
+		equal(t, "single-use password", left, false)
+	}
+}
+
+// A thief's passkey outlasts a new password. The manual's steps remove both while the account is suspended.
+func TestThiefHasAddedAPasskey(t *testing.T) {
+	w := withProvider(t)
+	w.signup("ada")
+	w.asAda("thief", loginAda, w.newPasskey("key"), OK)
+	signature := w.signatureOf("key", 0)
+	w.operated(Suspend{"ada"}, OK)
+	w.asAda("b", SignIn{}, signature, Suspended)
+	w.operated(ResetFactors{"ada"}, OK)
+	w.asAda("b", loginAda, newApp(), Suspended)
+	w.shows("root", ResetPassword{Name: "ada"}, Evidence{Hash: "new"}, OK)
+	w.operated(Resume{"ada"}, OK)
+	w.asAda("b", SignIn{}, signature, BadProof)
+	w.asAda("b", loginAda, nil, OK)
+}

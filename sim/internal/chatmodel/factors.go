@@ -147,6 +147,10 @@ func (m *Model) addFactor(e *Entry, d *Device) chat.Code {
 	complies := m.isFresh(d) && m.needsFactor(d.Account, Now)
 	code := cmp.Or(m.refuseFactors(d.Account, Now), when(!complies, m.refuseUnproved(d)), m.refuseEnrolment(d.Account, e.proof()))
 	if code == chat.OK {
+		if a, n := d.Account, e.proof().Factor; a.hasFactors(Now) && (n.Recovery != "" || n.Seed != "" && a.Factors().App.ID != 0) {
+			a.endGrants()
+			a.endProofs(d)
+		}
 		m.spendFactor(d.Account, e.proof())
 		d.proof.way = cmp.Or(d.proof.way, chat.ByNewFactor)
 	}
