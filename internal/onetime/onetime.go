@@ -32,6 +32,9 @@ const (
 
 const recoveryLen = 16 // characters, or 80 bits
 
+// maxField bounds what strangers write: the enrolment of a signup reaches the log before its invite is checked.
+const maxField = 512
+
 var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
 // Enrolment is a new second factor. Its JSON is the proof for chat.ByNewFactor.
@@ -83,6 +86,9 @@ func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 	seed, err := encoding.DecodeString(plain(e.Seed))
 	if err != nil {
 		return e, f, errors.New("the seed is not base32")
+	}
+	if len(seed) > maxField || len(e.Name) > maxField {
+		return e, f, fmt.Errorf("the seed or the passkey's name has more than %d bytes", maxField)
 	}
 	for i, code := range e.Recovery {
 		hash, ok := HashRecovery(code)

@@ -57,3 +57,13 @@ func FuzzParseEnrolment(f *testing.F) {
 		}
 	})
 }
+
+// An endless seed or name does not reach the log.
+func TestEnrolmentIsBounded(t *testing.T) {
+	long := strings.Repeat("A", 8000)
+	for _, e := range []Enrolment{{Seed: long}, {Name: long}} {
+		if _, _, err := ParseEnrolment(e.Proof("")); err == nil {
+			t.Errorf("accepted a seed of %d and a name of %d bytes", len(e.Seed), len(e.Name))
+		}
+	}
+}
