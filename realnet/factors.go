@@ -53,7 +53,7 @@ func newFactorChecker(s *Server) *factorChecker {
 			if err != nil {
 				proof = chat.Proof{Refusal: factorRefusal(err)}
 			}
-			if err != nil && s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) {
+			if err != nil && proof.Refusal != chat.BadCode && s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) { // guessLog has the codes
 				s.log.Info("a second factor is refused", "from", job.from, "why", err)
 			}
 			s.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: proof}})
@@ -79,7 +79,7 @@ func (l *loop) handOutFactors() {
 	}
 }
 
-var errWrongCode = errors.New("the code is wrong, or the clocks of the phone and this server differ by more than 30 seconds")
+var errWrongCode = errors.New("the code is wrong")
 
 func factorRefusal(err error) chat.Code {
 	switch {

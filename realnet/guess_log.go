@@ -17,7 +17,7 @@ const (
 	guessLinesEach = 3 // of each kind, for one account
 )
 
-// guessLog counts and logs wrong passwords. The loop owns it.
+// guessLog counts and logs wrong passwords, and logs wrong codes. The loop owns it.
 type guessLog struct {
 	wrong, refused uint64
 	since          time.Duration  // the period began then
@@ -25,11 +25,16 @@ type guessLog struct {
 }
 
 func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
-	write, text, total := log.Info, "wrong password", &g.wrong
-	if n.Kind == replica.GuessRefused {
-		write, text, total = log.Warn, "too many wrong passwords: further ones have to wait", &g.refused
+	write, text := log.Info, "wrong password"
+	switch n.Kind {
+	case replica.GuessRefused:
+		write, text = log.Warn, "too many wrong passwords: further ones have to wait"
+		g.refused++
+	case replica.WrongCode:
+		text, n.Origin = "code refused after a right password or reset link", cmp.Or(n.Origin, "(a signed-in device)")
+	default:
+		g.wrong++
 	}
-	*total++
 	if now-g.since >= guessPeriod {
 		g.since, g.logged = now, nil
 	}

@@ -557,7 +557,7 @@ func (l *loop) note(n replica.Note) {
 		l.log.Info("account ended", "name", n.Name, "index", n.Index)
 	case replica.DeviceOpened:
 		l.log.Info("logged in", "name", n.Name, "index", n.Index)
-	case replica.WrongGuess, replica.GuessRefused:
+	case replica.WrongGuess, replica.GuessRefused, replica.WrongCode:
 		l.guesses.note(l.log, l.now(), n)
 	case replica.LoggedOff:
 		l.log.Info("logged out", "name", n.Name, "index", n.Index)

@@ -29,6 +29,7 @@ type alone struct {
 	slow    bool             // passwords are not looked at for now …
 	unseen  []replica.Verify // … but kept
 	replies []replica.Reply
+	notes   []replica.Note
 	pushes  []replica.Push
 	closed  []replica.Closing
 	saves   int
@@ -99,7 +100,7 @@ func (a *alone) step(in replica.Input) {
 	for len(todo) > 0 {
 		var out replica.Output
 		a.m.Step(a.now, todo[0], &out)
-		todo = todo[1:]
+		todo, a.notes = todo[1:], append(a.notes, out.Notes...)
 		if out.Fatal != "" {
 			a.t.Fatal(out.Fatal)
 		}

@@ -78,6 +78,7 @@ func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply
 		r.Conn, r.ID = c.conn, c.id
 		m.deliver(r, out)
 		m.countContact(c.origin, cmd, &r)
+		m.noteWrongCode(req.Device, c.origin, cmd, chat.Code(r.Code), out)
 		if r.Code == "" {
 			d.opened(c.origin)
 		}

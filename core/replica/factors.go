@@ -1,6 +1,9 @@
 package replica
 
-import "parley/core/chat"
+import (
+	"parley/core/chat"
+	"parley/core/session"
+)
 
 // ListFactors asks for the second factors of the device's account.
 type ListFactors struct{}
@@ -24,5 +27,17 @@ func (m *Machine) findFactor(p *pendingProof) {
 			uid, _ = m.chat.Lookup(info.Account)
 		}
 		p.asked.Seed, p.factor = m.chat.AppSeed(uid)
+	}
+}
+
+// noteWrongCode tells the operator of a code that the log has refused. The shell's check cannot do that: it passes used codes and
+// wrong recovery codes, and also sees the codes of strangers who have made up a reset link.
+func (m *Machine) noteWrongCode(dev session.DeviceID, origin string, cmd chat.Command, code chat.Code, out *Output) {
+	if code != chat.BadCode && code != chat.CodeUsed && code != chat.CodesLocked {
+		return
+	}
+	switch cmd.(type) {
+	case chat.Login, chat.UseReset, chat.Prove:
+		m.noteGuess(WrongCode, &Call{Device: dev, Origin: origin, Command: cmd}, out)
 	}
 }

@@ -2,7 +2,9 @@ package replica_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"testing"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -41,4 +43,24 @@ func addsManyPasskeys(a *alone) (r replica.Reply) {
 		r = a.showFactor(ada, chat.AddFactor{}, chat.Proof{Way: chat.ByNewFactor, Challenge: uint64(r.Pos.Index), Factor: chat.NewFactor{Passkey: key}})
 	}
 	return r
+}
+
+// The operator hears whose code was wrong or used. A stranger without the reset link cannot cause that note.
+func TestRefusedCodeIsNoted(t *testing.T) {
+	a := start(t, func(s *chat.Settings) { s.OpenAuth = false })
+	ada, wrong := enrolled(a), chat.Proof{Way: chat.ByCode, Refusal: chat.BadCode}
+	try := func(p *person, cmd chat.Command, proof chat.Proof, want chat.Code) {
+		t.Helper()
+		a.notes = nil
+		r := a.showFactor(p, cmd, proof)
+		noted := slices.Contains(a.notes, replica.Note{Kind: replica.WrongCode, Name: "ada"})
+		if r.Code != string(want) || noted == (want == chat.NoSuchReset) {
+			t.Errorf("%T: got %q, want %q; notes %+v", cmd, r.Code, want, a.notes)
+		}
+	}
+	try(ada, chat.Prove{}, chat.Proof{Way: chat.ByCode}, chat.CodeUsed)
+	try(ada, chat.Prove{}, chat.Proof{Way: chat.ByRecoveryCode, Data: "wrong"}, chat.BadCode)
+	thief, stranger := device(10), device(11)
+	try(thief, chat.Login{Name: "ADA", Token: chat.Token(thief.tok)}, wrong, chat.BadCode)
+	try(stranger, chat.UseReset{Name: "ada", Token: chat.Token(stranger.tok)}, wrong, chat.NoSuchReset)
 }

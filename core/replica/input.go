@@ -474,7 +474,7 @@ type Note struct {
 	Peer   raft.ID
 	Term   raft.Term
 	Index  raft.Index
-	Origin string // WrongGuess, GuessRefused: as in Call
+	Origin string // WrongGuess, GuessRefused: as in Call. WrongCode: the same, but empty for a chat.Prove
 }
 
 // NoteKind says what a Note tells.
@@ -503,6 +503,7 @@ const (
 	RollbackReported // a device of account Name has seen a history that the cluster lacks
 	WrongGuess       // a password, token or reset code for account Name was wrong. Name is empty if there is no such account
 	GuessRefused     // the same for one that was not looked at, after too many wrong ones
+	WrongCode        // the password or reset link for account Name was right, but its one-time or recovery code was refused
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any
