@@ -98,7 +98,7 @@ type NotifyParts uint8
 // The parts.
 const (
 	NotifyPause NotifyParts = 1 << iota // PausedUntil
-	NotifyQuiet                         // QuietFrom, QuietTo, QuietDays, Zone and OffsetMin
+	NotifyQuiet                         // QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Hours without days keep the days: see NoQuietDays
 	NotifyText                          // HideText
 )
 
@@ -135,7 +135,7 @@ func (c SetNotify) apply(s *State, x execution) {
 	}
 	if c.Parts&NotifyQuiet != 0 {
 		next.QuietFrom, next.QuietTo, next.Zone, next.OffsetMin = given.QuietFrom, given.QuietTo, strings.Clone(given.Zone), given.OffsetMin
-		next.QuietDays = given.QuietDays
+		next.QuietDays = quietDaysAfter(next.QuietDays, given)
 	}
 	if c.Parts&NotifyText != 0 {
 		next.HideText = given.HideText

@@ -8,6 +8,20 @@ import (
 
 const allDays = 1<<7 - 1
 
+// NoQuietDays, as the QuietDays of a SetNotify, ends the quiet days while quiet hours go on.
+const NoQuietDays = 1 << 7
+
+// quietDaysAfter keeps the days if only hours are given, because a client of 0.3 knows no days. Ending the hours ends the days too.
+func quietDaysAfter(days uint8, given *NotifySettings) uint8 {
+	switch {
+	case given.QuietDays == NoQuietDays:
+		return 0
+	case given.QuietDays == 0 && given.QuietFrom != given.QuietTo:
+		return days
+	}
+	return given.QuietDays
+}
+
 // isQuietDay takes the local time in minutes since 1970, which began on a Thursday.
 func (n NotifySettings) isQuietDay(minute int64) bool {
 	const week, thursday = 7 * dayMin, 4 * dayMin

@@ -35,4 +35,9 @@ func TestRoomOptionsTeamNameAndQuietDays(t *testing.T) {
 	other := open(t, c.url)
 	other.sees(".card", "<b>Acme</b> & Co")
 	bob.until("(await importFile('parts/notifications/account.js')).settings().quietDays === 65")
+	c.person(chat.Login{Name: "bob"}).do(chat.SetNotify{Parts: chat.NotifyQuiet, Settings: chat.NotifySettings{QuietTo: 60, Zone: "UTC"}})
+	const quiet = "((s) => s.quietTo === 60 && s.quietDays === $[0])((await importFile('parts/notifications/account.js')).settings())"
+	bob.until(quiet, 65)
+	bob.until("all('#notify-day-6, #notify-day-0').map((box) => box.click()).length")
+	bob.until(quiet, 0)
 }

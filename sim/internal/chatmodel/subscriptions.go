@@ -126,7 +126,9 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	}
 	if c.Parts&chat.NotifyQuiet != 0 {
 		n.QuietFrom, n.QuietTo, n.Zone, n.OffsetMin = given.QuietFrom, given.QuietTo, given.Zone, given.OffsetMin
-		n.QuietDays = given.QuietDays
+		if onlyHours := given.QuietDays == 0 && given.QuietFrom != given.QuietTo; !onlyHours {
+			n.QuietDays = when(given.QuietDays != chat.NoQuietDays, given.QuietDays)
+		}
 	}
 	if c.Parts&chat.NotifyText != 0 {
 		n.HideText = given.HideText

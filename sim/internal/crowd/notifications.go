@@ -25,7 +25,7 @@ func (c *crowd) chooseNotifications(name string) {
 	n := quietMorning(pick(c, "UTC", "Asia/Kathmandu", "no zone"))
 	n.HideText, n.PausedUntil = c.oneIn(2), pick[int64](c, 0, 0, -1, chat.PausedForEver)
 	if c.model.Level() >= chat.Upkeep && c.oneIn(2) {
-		n.QuietDays = uint8(c.upTo(160))
+		n.QuietDays = pick(c, uint8(c.upTo(160)), uint8(c.upTo(128)), chat.NoQuietDays)
 	}
 	v := c.conversation(name, c.oneIn(3))
 	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n}, chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})

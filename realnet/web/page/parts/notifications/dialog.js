@@ -179,12 +179,14 @@ let changing = Promise.resolve();
  */
 const changeQuiet = (change) => changing = changing.catch(() => {}).then(() => changeSettings('quiet', { ...settings(), ...change(settings()) }));
 
+const NO_DAYS = 128; // chat.NoQuietDays
+
 /** @param {number} day 0 is Sunday */
 function renderDay(day) {
   const bit = 1 << day;
   /** @param {boolean} isQuiet */
   const set = (isQuiet) => changeQuiet(({ quietFrom, quietTo, quietDays }) => (
-    { quietDays: isQuiet ? quietDays | bit : quietDays & ~bit, ...(quietFrom === quietTo && here()) }));
+    { quietDays: isQuiet ? quietDays | bit : quietDays & ~bit || NO_DAYS, ...(quietFrom === quietTo && here()) }));
   const label = new Date(2023, 0, 1 + day).toLocaleDateString('en', { weekday: 'short' });
   return part(el('span'), () => Boolean(settings().quietDays & bit),
     (checked) => checkbox(label, 'day', { id: `notify-day-${day}`, checked, onchange: (event) => toggled(event, set(inputOf(event).checked)) }));
