@@ -108,7 +108,7 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 		lines = append(lines, fmt.Sprintf("%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url", c.Name, hookNames(before)))
 	}
 	if len(before.Bots) > 0 {
-		lines = append(lines, fmt.Sprintf("these bots need a new token: %s. To make one: %s", list(before.Bots), command("bot token NAME")))
+		lines = append(lines, fmt.Sprintf("these bots need a new token: %s. Whoever gets one reads that bot's private rooms. To make one: %s", list(before.Bots), command("bot token NAME")))
 	}
 	if rooms := ownedByBots(before); rooms != "" {
 		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s", rooms, command("user offboard BOT --to NAME")))

@@ -135,7 +135,8 @@ func RemarkWithFiles(a chat.Account, size string) string {
 
 // TokenNote says what to do with a bot's new token.
 func TokenNote(name string) string {
-	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name
+	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name +
+		", also in its private rooms and direct conversations"
 }
 
 // SparedNote says what room clean has left alone.

@@ -48,3 +48,27 @@ func TestOffboarding(t *testing.T) {
 	ada.until("location.hash = '#/to/lea'")
 	ada.sees(".composer", "is suspended, and cannot read")
 }
+
+// The webhook of a deleted account goes on until the page offboards that account.
+func TestOffboardingDeletedAccount(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	lea, ops, token := c.named("lea", "Lea Brandt"), chat.Where{Name: "#ops"}, strings.Repeat("a", 32)
+	lea.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
+	lea.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"})
+	lea.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: sha256.Sum256([]byte(token))})
+	url := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
+
+	ada.clicks("Administration", "Offboard a deleted account")
+	ada.submit("name", "nobody")
+	ada.sees(".error", "No deleted account")
+	ada.submit("name", "lea")
+	ada.sees(".error", "lea exists")
+	c.give(chat.DeleteUser{Name: "lea"})
+	postTo(t, url, `{"text":"one"}`, http.StatusOK)
+	ada.submit("name", "lea (deleted)")
+	ada.clicks("Revoke them instead", "Offboard")
+	ada.sees("#dialog-title", "lea is offboarded")
+	postTo(t, url, `{"text":"two"}`, http.StatusNotFound)
+}

@@ -8,6 +8,7 @@ import { choiceOf, hasChoices, toggleChoice } from './choices.js';
 import { linkTo } from './conversations.js';
 import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, titleOf } from './people.js';
 import { THREADS, goTo, linkToThread } from './places.js';
+import { EXACT } from './unread.js';
 import { drafts, signs } from './waiting.js';
 
 /** @typedef {ReturnType<typeof describe>} Item */
@@ -41,7 +42,8 @@ function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, pers
 /** @param {Item} c */
 function renderItem(c) {
   const members = isGroup(c) && othersIn(c).length + 1;
-  const spoken = [c.title, members && `group of ${members}`, c.locked && 'private', c.note, c.online && 'online', c.unread && `${c.unread} unread`,
+  const caveat = c.unread > EXACT ? '. That may include messages that were taken back' : '';
+  const spoken = [c.title, members && `group of ${members}`, c.locked && 'private', c.note, c.online && 'online', c.unread && `${caveat && 'up to '}${c.unread} unread`,
     c.mentions && count(c.mentions, 'mention'), c.added && 'you were added', c.draft && 'draft'];
   const className = [c.unread + c.mentions && 'unread', c.waits && 'waits', c.personal && 'personal', c.muted && 'muted'].filter(Boolean).join(' ');
   return el('li', el('a', { id: `c${c.id ?? `-${c.name}`}`, className, href: c.id ? linkTo(c.id) : `#/to/${c.name}`, title: c.title, tabIndex: -1, ariaCurrent: c.open ? 'page' : null },
@@ -52,7 +54,7 @@ function renderItem(c) {
       c.note && el('small', c.note),
       c.added && !c.unread && el('span.added', 'new'),
       c.mentions && el(c.muted ? 'span.badge' : 'span.badge.mention', `@${c.mentions}`),
-      c.unread && el(isRoom(c) ? 'span.badge.plain' : 'span.badge.direct', short(c.unread)))));
+      c.unread && el(isRoom(c) ? 'span.badge.plain' : 'span.badge.direct', { title: `${c.unread} unread${caveat}` }, short(c.unread)))));
 }
 
 /** @param {string} id @param {Item[]} items @param {string} hint stands in an empty section @param {string | false} [adder] the button that it stands for */

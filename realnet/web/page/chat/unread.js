@@ -9,7 +9,7 @@
 /** @typedef {{read: number, unread: number}} Mark as the servers have it */
 /** @typedef {Pick<Received.Message, 'conversation' | 'seq' | 'index' | 'replyTo' | 'placement'>} Mention */
 
-const EXACT = 50; // Up to so many unread messages are all fetched. Of more, the page only needs one that has a text.
+export const EXACT = 50; // Up to so many unread messages are all fetched. Of more, the page only needs one that has a text.
 const MAX_KNOWN = 1000; // of one stream
 const THREAD_COUNTS = 32; // servers count no more replies
 const MENTION_PAGES = 5;

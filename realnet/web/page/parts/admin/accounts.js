@@ -14,7 +14,7 @@ import { newPasswordField } from '../../chat/signin.js';
 import { listDevices } from './devices.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
-import { offboard } from './offboard.js';
+import { offboard, offboardDeleted } from './offboard.js';
 
 /** @typedef {Received.Account} Account */
 
@@ -58,7 +58,8 @@ export function accountsSection() {
       { before: avatarOf(a.name), title: authorOf(a.name, a.bot), text: describe(a), after: stateOf(a) || (a.uid === state.me.uid && tag('You')) }),
   });
   const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
-  return { content: [knowsLevel7() && button('Create a bot', createBot), content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
+  const forDeleted = el('div.buttons', hasLevel8() && button('Offboard a deleted account', offboardDeleted), hasErasure() && button('Erase a deleted account', eraseDeleted));
+  return { content: [knowsLevel7() && button('Create a bot', createBot), content, forDeleted], update };
 }
 
 /** @param {string} name @param {number} uid */

@@ -61,10 +61,13 @@ export async function eraseAccount(name, uid) {
   }, belongings?.uid === preview.uid && renderConsequences(belongings, 'erase'));
 }
 
-export function eraseDeleted() {
-  const fields = [el('p', 'The messages of a deleted account stay until it is erased. If several have had the name, the last one that is not erased is meant.'),
-    field('Its account name', 'name', { maxLength: 64 }, 'Or the name of a webhook.')];
-  dialog('Erase a deleted account', form(fields, 'Continue', ({ name }) => eraseAccount(bare(name).replace(/ \((deleted|bot)\)$/, '')).catch((error) => {
-    throw ['E_NO_SUCH_USER', 'E_BAD_NAME'].includes(error.code) ? Object.assign(new Error('No deleted account of that name is left to erase.'), { field: 'name' }) : error;
+/** askForDeleted asks for the name of an account that no list has. @param {string} verb @param {string} text @param {(name: string) => Promise<void>} next @param {string} [hint] */
+export function askForDeleted(verb, text, next, hint) {
+  const fields = [el('p', text), field('Its account name', 'name', { maxLength: 64 }, hint)];
+  dialog(`${verb} a deleted account`, form(fields, 'Continue', ({ name }) => next(bare(name).replace(/ \((deleted|bot)\)$/, '')).catch((error) => {
+    throw ['E_NO_SUCH_USER', 'E_BAD_NAME'].includes(error.code) ? Object.assign(new Error(`No deleted account of that name is left to ${verb.toLowerCase()}.`), { field: 'name' }) : error;
   })));
 }
+
+export const eraseDeleted = () => askForDeleted('Erase',
+  'The messages of a deleted account stay until it is erased. If several have had the name, the last one that is not erased is meant.', eraseAccount, 'Or the name of a webhook.');

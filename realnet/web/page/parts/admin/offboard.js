@@ -10,6 +10,7 @@ import { aboutMessage, runNow } from '../../net/sender.js';
 import { loadConversations } from '../../chat/conversations.js';
 import { grant } from '../../chat/namesake.js';
 import { askAbout, directory, everybody, headingOf } from '../../chat/people.js';
+import { askForDeleted } from './erasure.js';
 
 addRefusals({ E_BAD_HANDOVER: 'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.' });
 
@@ -52,7 +53,8 @@ async function renderBotHooks(b) {
 function renderPlan(b, botHooks) {
   const links = [...b.invites.map((v) => `An invite with ${count(v.uses, 'use')} left`), b.resetLinks && count(b.resetLinks, 'reset link')].filter(Boolean);
   return [
-    el('p', `${b.name} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
+    el('p', b.deleted ? `${b.name} is deleted. ${b.hooks.length + b.bots.length > 0 ? 'This still works:' : 'No webhook or token is known to be theirs.'}`
+      : `${b.name} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
     b.rooms.length + b.hooks.length > 0 && handoverField(b.uid),
     part('Rooms', b.rooms.map((r) => renderRoom(r, 'no other owner')),
       'A room with no other owner goes to that person, if they are a member. Otherwise administrators manage it. Nobody is added to a room.',
@@ -72,7 +74,7 @@ async function showDone(b, did, isShown) {
   const after = await (await directory()).tryBelongings(b.name);
   const botHooks = await renderBotHooks(b); // again, as the tokens worked while the question was open
   if (!isShown()) return toast(`${b.name} is offboarded.`);
-  dialog(`${b.name} is offboarded`, el('p', 'The account is suspended, and signed out everywhere.'),
+  dialog(`${b.name} is offboarded`, !b.deleted && el('p', 'The account is suspended, and signed out everywhere.'),
     part('Rooms', (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')), 'Under Rooms, you can make a member the owner of a room that has none.'),
     !did.endHooks && part('Webhooks', b.hooks.map(renderHook), `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`),
     part('Bots', b.bots, `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`),
@@ -84,17 +86,18 @@ async function showDone(b, did, isShown) {
     el('div.buttons', button('Done', closeDialog, '.primary')));
 }
 
-/** @param {string} name @param {number} uid */
+/** @param {string} name @param {number} [uid] without it, a deleted account is meant */
 export async function offboard(name, uid) {
   const isShown = thisDialog();
   const reply = await askNow({ listBelongings: { name } });
   const b = reply.belongings;
-  if (b.uid !== uid) throw new Refusal('E_RECREATED');
+  if (uid && b.uid !== uid) throw new Refusal('E_RECREATED');
+  if (!uid && !b.deleted) throw new Error(`An account called ${b.name} exists. If you mean that one, choose it in the list. Otherwise see Webhooks, and the bots’ accounts.`);
   const botHooks = await renderBotHooks(b);
   if (!isShown()) return;
   dialog(`Offboard ${name}?`, form(renderPlan(b, botHooks), 'Offboard', (values) => {
     const to = (values.to ?? '').trim().replace(/^@/, '');
-    const command = { name, uid, to, endHooks: 'endHooks' in values, keepTokens: 'keepTokens' in values, archiveRooms: 'archiveRooms' in values };
+    const command = { name, uid: b.uid, to, endHooks: 'endHooks' in values, keepTokens: 'keepTokens' in values, archiveRooms: 'archiveRooms' in values };
     if (b.hooks.length > 0 && !to && !command.endHooks) throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
     const give = async () => {
       const isStillShown = thisDialog();
@@ -106,3 +109,5 @@ export async function offboard(name, uid) {
   }, '.danger'));
   $('dialog-title').focus(); // so that no key answers by accident
 }
+
+export const offboardDeleted = () => askForDeleted('Offboard', 'The webhooks of a deleted account go on, and so do the tokens of bots that it got.', offboard);

@@ -157,8 +157,9 @@ export function createBot() {
 export function renderTokenActions({ name, uid, hasToken }) {
   /** @param {string} [hash] without it, the bot has no token */
   const set = (hash) => checkSame(name, uid).then(() => runNow({ setBotToken: { name, hash } }));
-  const renew = () => confirm(`Give ${name} a new token?`, hasToken ? 'Its present token stops working, and its devices are signed out.' : 'With it, a program can sign in as this bot.',
-    'Create token', () => giveToken(name, set), '.primary');
+  const effect = `${hasToken ? 'Its present token stops working, and its devices are signed out.' : 'With it, a program can sign in as this bot.'} `
+    + 'Whoever has the new token can read the bot’s private rooms and direct conversations, with their history.';
+  const renew = () => confirm(`Give ${name} a new token?`, effect, 'Create token', () => giveToken(name, set), '.primary');
   const revoke = () => confirm(`Revoke the token of ${name}?`, 'The bot is signed out, and cannot sign in or post until it gets a new token. Its messages stay.', 'Revoke',
     () => set().then(() => toast(`The token of ${name} is revoked.`)));
   return [button('New token', renew), hasToken && button('Revoke token', revoke)];
