@@ -5,61 +5,55 @@
 /** @import { Place } from './places.js' */
 /** @import { TimelineAction } from './row.js' */
 /** @import { Range, Span } from './span.js' */
-import { el, fill, reconcile, speak, theDialog, toast } from '../lib/dom.js';
-import { isRoom, on, sleep, state } from '../lib/state.js';
-import { isTouchScreen, watchFlicks } from '../lib/touch.js';
+import { el, fill, reconcile, speak, toast } from '../lib/dom.js';
+import { on, sleep, state } from '../lib/state.js';
+import { isTouchScreen } from '../lib/touch.js';
 import { ask } from '../net/connection.js';
-import { aboutMessage, run } from '../net/sender.js';
+import { run } from '../net/sender.js';
 import { activityOf, onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached } from './cache.js';
-import { NO_CONVERSATION, findConversation, isNewsOf, keptFor, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
+import { NO_CONVERSATION, findConversation, isNewsOf, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
 import { copyLink } from './copy_link.js';
-import { hiddenMentions, markSeen } from './hidden_mentions.js';
+import { hiddenMentions } from './hidden_mentions.js';
 import { LinkedMessages } from './linked.js';
 import { labelOf, onPeople, titleOf } from './people.js';
-import { goTo, keepPlace, linkToThread, placeFor } from './places.js';
-import { describeRow, isEditable, isMine, renderRow } from './row.js';
+import { keepPlace, linkToThread, placeFor } from './places.js';
+import { readConversation, readThread } from './read_marks.js';
+import { isEditable, isMine, renderRow } from './row.js';
+import { Scroller } from './scroller.js';
 import { emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
 import { plainText } from './text.js';
+import { describeBeginning, describeRows } from './timeline_rows.js';
 import { View } from './view.js';
 
 const PAGE = 50;
 const BEFORE = 15; // of a page, so many messages stand before the one at which it opens
 const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
-const LEGIBLE_PX = 70; // a name and two lines
 const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
-
-let timelines = 0;
 
 // A Timeline lives as long as the page. Its owner puts element into the document, and calls show for each conversation.
 export class Timeline {
   #beginning = el('div.beginning');
   #list = el('ol.messages');
-  #scroller = el('section.scroller', { tabIndex: 0 }, this.#beginning, this.#list);
+  #scroller = new Scroller(this.#beginning, this.#list);
   #latest = el('button.latest', { hidden: true, onclick: () => this.showLatest() }, 'Jump to latest');
-  element = el('div.timeline', this.#scroller, this.#latest);
+  element = el('div.timeline', this.#scroller.element, this.#latest);
 
   /** @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void} | null} where the user writes; a Composer sets it */
   composer = null;
   onrender = () => {};
 
-  #idPrefix = timelines++ ? `m${timelines}-` : 'm'; // another timeline may show the same messages
   #conversation = NO_CONVERSATION;
   #root = 0; // the number of the message whose thread it shows; 0: it shows the conversation itself
   #mark = { read: 0, unread: 0 }; // as it was at the last change
-  #view = new View();
   #visit = ''; // the entry of the tab's history that shows the conversation
-  #size = { width: 0, height: 0 }; // of the scroller, when it was last laid out
-  #restPx = 0;
   #changeTimer = 0;
   #willRender = false;
-  #isFlicked = watchFlicks(this.#scroller);
   #linked = new LinkedMessages(() => this.#renderSoon());
 
   constructor(label = 'Messages') {
-    this.#scroller.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
-    if (timelines === 1) this.#scroller.id = 'scroller';
+    this.#scroller.element.ariaLabel = `${label}. Up and Down select one, Tab then reaches its actions.`;
     on('push', (push, live) => this.#pushed(push, live));
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refresh());
@@ -72,10 +66,10 @@ export class Timeline {
     on('chosen', () => this.#renderSoon());
     this.#list.onfullscreenchange = () => this.#renderSoon();
     on('seen', () => this.#root || this.#markRead());
-    this.#scroller.onscroll = () => this.#scrolled();
-    this.#scroller.onkeydown = (event) => this.#keyPressed(event);
-    const observer = new ResizeObserver(() => this.#resized());
-    for (const node of [this.#scroller, this.#list]) observer.observe(node);
+    this.#scroller.element.onscroll = () => this.#scrolled();
+    this.#scroller.element.onkeydown = (event) => void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event, this.#root));
+    const observer = new ResizeObserver(() => (this.#scroller.resized() ? this.#cameBack() : this.#scrolled()));
+    for (const node of [this.#scroller.element, this.#list]) observer.observe(node);
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
     document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
     addEventListener('focus', () => this.#cameBack());
@@ -99,7 +93,7 @@ export class Timeline {
   async #open(c, seq, place, root = this.#root) {
     cache(this.#conversation, this.#root, this.#view.span, this.#view.place?.seq ?? Infinity);
     [this.#conversation, this.#root] = [c, root];
-    const v = this.#view = new View();
+    const v = this.#scroller.view = new View();
     if (place !== undefined) seq = undefined;
     v.opening = { seq, place };
     this.#linked.clear();
@@ -153,34 +147,22 @@ export class Timeline {
     v.loading = false;
     v.span = span;
     this.#merge(span);
-    if (place && this.held(place.seq)?.time === place.time) this.#goTo(place);
+    if (place && this.held(place.seq)?.time === place.time) this.#scroller.goTo(place);
     else if (place && state.online) return void this.#open(this.#conversation); // after a restore, another message may have the number
     else this.#center(seq);
-    v.place = this.#currentPlace();
+    v.place = this.#scroller.currentPlace();
     this.#scrolled();
   }
 
   /** center goes to the message seq, or else to where new messages begin. @param {number} [seq] */
   #center(seq) {
-    const node = this.#nodeOf(seq);
+    const node = this.#scroller.nodeOf(seq);
     const center = seq ? node : this.#list.querySelector('.new');
     if (center) center.scrollIntoView({ block: 'center' });
-    else this.#followEnd();
+    else this.#scroller.followEnd();
     if (!this.#view.waited) node?.focus({ preventScroll: true });
     if (node || !seq || seq === Infinity) return;
     toast(state.online ? 'That message does not exist, was erased, or is from before you joined.' : 'That message cannot be loaded without a connection.');
-  }
-
-  /** @param {Place} place */
-  #goTo({ seq, bottomPx }) {
-    this.#scrollBy((this.#bottomOf(seq) ?? bottomPx) - bottomPx);
-  }
-
-  /** A browser scrolls by whole pixels. The rest is kept, so that it does not add up. @param {number} px */
-  #scrollBy(px) {
-    const top = this.#scroller.scrollTop + px;
-    this.#scroller.scrollTop = top;
-    this.#restPx = (top - this.#scroller.scrollTop) % 1;
   }
 
   #keepPlace() {
@@ -215,31 +197,23 @@ export class Timeline {
 
   /** select gives a message the focus, or else the list. @param {number} [seq] */
   select(seq) {
-    (this.#nodeOf(seq) ?? this.#scroller).focus({ preventScroll: true });
+    (this.#scroller.nodeOf(seq) ?? this.#scroller.element).focus({ preventScroll: true });
   }
 
-  // isInSight is false while a thread or the phone's list covers the messages.
-  isInSight = () => this.#scroller.clientHeight > 0 && getComputedStyle(this.#scroller).visibility === 'visible';
+  isInSight = this.#scroller.isInSight;
+
+  get #view() {
+    return this.#scroller.view;
+  }
 
   #first = () => firstOf(this.#conversation, this.#root);
   #hasEnd = () => this.#view.span.to >= this.#conversation.last;
-  #below = () => this.#scroller.scrollHeight - this.#scroller.scrollTop - this.#scroller.clientHeight;
-  #activity = () => activityOf({ conversation: this.#conversation.id, seq: this.#root });
 
   // currentMark counts only what this timeline shows. A thread has a mark for those who follow it.
   #currentMark() {
     const c = this.#conversation;
-    const { read, unread } = this.#root ? this.#activity() : { read: c.read, unread: unreadIn(c) };
+    const { read, unread } = this.#root ? activityOf({ conversation: c.id, seq: this.#root }) : { read: c.read, unread: unreadIn(c) };
     return { read, unread };
-  }
-
-  /** @param {number | undefined} seq */
-  #nodeOf = (seq) => document.getElementById(this.#idPrefix + seq);
-
-  /** bottomOf is how far a message's lower edge is from the top of the list. @param {number} seq */
-  #bottomOf(seq) {
-    const node = this.#nodeOf(seq);
-    return node && node.getBoundingClientRect().bottom - this.#scroller.getBoundingClientRect().top;
   }
 
   // isConnected waits for a connection, but only as long as the view is shown.
@@ -269,14 +243,14 @@ export class Timeline {
     const { from, to } = v.span;
     if (v.loading || this.#conversation.gone) return;
     let range;
-    if (!this.#hasEnd() && this.#below() < AHEAD_PX) range = { after: to };
-    else if (from > this.#first() && this.#scroller.scrollTop < AHEAD_PX) range = { before: from };
-    if (!range || !this.#scroller.clientHeight) return;
+    if (!this.#hasEnd() && this.#scroller.below() < AHEAD_PX) range = { after: to };
+    else if (from > this.#first() && this.#scroller.element.scrollTop < AHEAD_PX) range = { before: from };
+    if (!range || !this.#scroller.element.clientHeight) return;
     v.loading = true;
-    while (range.before && this.#isFlicked()) await sleep(50); // rows above the screen need a new scrollTop
+    while (range.before && this.#scroller.isFlicked()) await sleep(50); // rows above the screen need a new scrollTop
     const page = this.#view === v && await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => { v.loading = false; });
     if (this.#view !== v || !page || page.to < page.from) return;
-    if (range.before && this.#isFlicked()) return void this.#extend(); // a page that waited could miss an erasure
+    if (range.before && this.#scroller.isFlicked()) return void this.#extend(); // a page that waited could miss an erasure
     if (range.after !== undefined && page.messages.length > 5) v.atEnd = false; // they would scroll by unseen
     this.#merge(page);
     this.#extend();
@@ -301,21 +275,17 @@ export class Timeline {
     return page;
   }
 
-  // render keeps what the user is reading where it is.
   #render() {
-    const v = this.#view;
+    const [c, root, v] = [this.#conversation, this.#root, this.#view];
     if (v.opening || this.#list.contains(document.fullscreenElement)) return; // a video would leave the full screen with its row
-    if (this.#hasLeftEnd()) v.atEnd = false; // the event of that scrolling is still to come
-    const anchor = this.#lastVisible();
-    const position = () => this.#nodeOf(anchor?.seq)?.getBoundingClientRect().bottom ?? NaN;
-    const before = position();
-    reconcile(this.#list, this.#describeRows(), (row) => JSON.stringify(row), (row) => (typeof row === 'string'
-      ? el('li', el('p.line.replies-begin', row)) : renderRow(row, this.#idPrefix + row.seq, (action) => this.#act(action, row.seq))));
-    this.#renderBeginning();
-    this.onrender();
-    const moved = position() - before;
-    if (v.atEnd) this.#followEnd();
-    else if (moved) this.#scrollBy(moved + this.#restPx);
+    const rows = describeRows(c, root, v, (m) => ({ quoted: this.#quotedBy(m), linked: this.#linked.of(m.body) }));
+    this.#scroller.keepStill(() => {
+      reconcile(this.#list, rows, (row) => JSON.stringify(row), (row) => (typeof row === 'string'
+        ? el('li', el('p.line.replies-begin', row)) : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq))));
+      if (v.span.from > this.#first() || c.gone || root >= c.first) fill(this.#beginning);
+      else this.showHeading(...describeBeginning(c, root));
+      this.onrender();
+    });
     this.#offerLatest();
     this.#markRead();
   }
@@ -325,23 +295,9 @@ export class Timeline {
     if (this.#willRender) return;
     this.#willRender = true;
     queueMicrotask(async () => {
-      while (!this.#view.atEnd && this.#isFlicked()) await sleep(50);
+      while (!this.#view.atEnd && this.#scroller.isFlicked()) await sleep(50);
       this.#willRender = false;
       this.#render();
-    });
-  }
-
-  // describeRows has a text for the line between a thread's root and its replies.
-  #describeRows() {
-    const { readUpTo, span: { messages, from } } = this.#view;
-    const root = this.#root;
-    const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));
-    return messages.flatMap((m, i) => {
-      const row = describeRow(this.#conversation, m, { previous: messages[i - 1], quoted: this.#quotedBy(m), isNew: m === firstNew, inThread: root,
-        linked: this.#linked.of(m.body), several: this.#view.runs.has(m.seq) });
-      if (m.seq !== root) return [row];
-      const replies = Math.max(this.#activity().replies, messages.length - 1);
-      return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
     });
   }
 
@@ -365,19 +321,6 @@ export class Timeline {
     if (this.#view === v) this.#renderSoon();
   }
 
-  #renderBeginning() {
-    const c = this.#conversation;
-    if (this.#view.span.from > this.#first() || c.gone || this.#root >= c.first) return fill(this.#beginning);
-    const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
-    if (c.erased >= (this.#root || c.first - 1 || 1)) return this.showHeading(this.#root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept);
-    if (this.#root) return this.showHeading('This thread began before you joined', 'You see only the replies that were written since.');
-    let text = isRoom(c) ? 'This is the beginning of the room.' : 'This is the beginning of your conversation.';
-    if (c.last === 0) text = 'Nothing has been said here yet. Say hello!';
-    if (c.sharedHistory) text = 'This room is private. Its members can read all of it, also those who join later.';
-    if (c.first > 1) text = 'This room is private. You see what was said since you joined.';
-    this.showHeading(isRoom(c) ? `Welcome to ${titleOf(c)}` : titleOf(c), `${text} ${kept}`.trim());
-  }
-
   /** @param {TimelineAction} action @param {number} seq */
   #act(action, seq) {
     const m = this.held(seq);
@@ -388,35 +331,6 @@ export class Timeline {
     else this.composer?.compose(action, m);
   }
 
-  #lastVisible() {
-    const { bottom } = this.#scroller.getBoundingClientRect();
-    return this.#view.span.messages.findLast((m) => (this.#nodeOf(m.seq)?.getBoundingClientRect().top ?? bottom) < bottom);
-  }
-
-  // lastLegible leaves out a message of which only the upper edge is on the screen.
-  #lastLegible() {
-    const m = this.#lastVisible();
-    const box = this.#nodeOf(m?.seq)?.getBoundingClientRect();
-    if (!m || !box || this.#view.atEnd || Math.min(box.bottom, box.top + LEGIBLE_PX) <= this.#scroller.getBoundingClientRect().bottom) return m;
-    return this.#view.span.messages.findLast(({ seq }) => seq < m.seq);
-  }
-
-  /** @returns {Place | null} the first message that is on the screen */
-  #currentPlace() {
-    const { messages } = this.#view.span;
-    let [low, high] = [0, messages.length - 1];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#bottomOf(messages[middle].seq) ?? 0) > 0) high = middle;
-      else low = middle + 1;
-    }
-    const m = messages.at(low);
-    return m ? { seq: m.seq, time: m.time, bottomPx: this.#bottomOf(m.seq) ?? 0 } : null;
-  }
-
-  // isLooking is false while another window has the focus, and while something covers the messages.
-  #isLooking = () => !document.hidden && document.hasFocus() && !theDialog().open && this.isInSight();
-
   // markRead moves the account's mark to what is on the screen. Each move is a log entry, so it waits for scrolling to go on.
   async #markRead() {
     const v = this.#view;
@@ -425,32 +339,11 @@ export class Timeline {
     await sleep(400);
     const c = this.#conversation;
     const [hidden] = this.#root ? [] : await hiddenMentions(c);
-    const isReading = this.#view === v && !v.keepUnread && this.#isLooking() && state.online && this.#conversation.member;
-    const moved = isReading && await (this.#root ? this.#readThread() : this.#readConversation(hidden ? hidden.m.seq - 1 : c.last))?.catch(() => false);
+    const isReading = this.#view === v && !v.keepUnread && this.#scroller.isLooking() && state.online && this.#conversation.member;
+    const moved = isReading && await (this.#root ? readThread(this.#scroller, c, this.#root)
+      : readConversation(this.#scroller, this.#conversation, hidden ? hidden.m.seq - 1 : c.last))?.catch(() => false);
     v.marking = false;
     if ((moved || c !== this.#conversation) && this.#view === v) this.#markRead();
-  }
-
-  #readThread() {
-    const [first, last] = [this.#currentPlace(), this.#lastLegible()];
-    if (!first || !last) return undefined;
-    markSeen(this.#view.span.messages.filter((m) => m.seq >= first.seq && m.seq <= last.seq));
-    const { read, unread } = this.#currentMark();
-    if (!unread || last.seq <= read) return undefined;
-    return run({ markThread: { in: { id: this.#conversation.id }, root: this.#root, seq: last.seq } }, null, aboutMessage(last));
-  }
-
-  /**
-   * A conversation's mark also passes the replies behind the last message in sight: their threads have marks of their own.
-   * @param {number} limit it goes no further
-   */
-  #readConversation(limit) {
-    const { messages, to } = this.#view.span;
-    const m = this.#lastLegible();
-    const next = messages.find((other) => other.seq > (m?.seq ?? 0));
-    const seq = Math.min(next ? next.seq - 1 : to, limit);
-    if (seq <= this.#conversation.read) return undefined;
-    return run({ markRead: { in: { id: this.#conversation.id }, seq } }, null, aboutMessage(m?.seq === seq ? m : state));
   }
 
   /** @param {Message} m */
@@ -461,48 +354,15 @@ export class Timeline {
     return run({ markRead: { in: { id: m.conversation }, seq: m.seq - 1, back: true } });
   }
 
-  #followEnd() {
-    this.#scroller.scrollTop = this.#scroller.scrollHeight;
-    this.#reachedEnd();
-  }
-
-  #reachedEnd() {
-    this.#view.atEnd = true;
-    this.#view.endTop = this.#scroller.scrollTop;
-  }
-
   #offerLatest() {
     const v = this.#view;
-    const isNear = this.#hasEnd() && this.#below() < (this.#mark.unread ? 30 : 200);
+    const isNear = this.#hasEnd() && this.#scroller.below() < (this.#mark.unread ? 30 : 200);
     this.#latest.hidden = v.atEnd || v.span.messages.length === 0 || isNear;
   }
 
-  // resized keeps the end in sight when a draft, a pending text, a banner or a keyboard takes room, and the place when lines break anew.
-  #resized() {
-    const v = this.#view;
-    const was = this.#size;
-    this.#size = { width: this.#scroller.clientWidth, height: this.#scroller.clientHeight };
-    if (!this.#size.height) return;
-    if (v.atEnd) this.#followEnd();
-    else if (v.place && this.#size.width !== was.width) this.#goTo(v.place);
-    if (was.height) this.#scrolled();
-    else this.#cameBack();
-  }
-
-  #isLaidOut() {
-    const { clientWidth, clientHeight } = this.#scroller;
-    return clientHeight > 0 && clientHeight === this.#size.height && clientWidth === this.#size.width;
-  }
-
-  // Only the user's scrolling up leaves the end. A new size scrolls too, and its event comes before resized is called.
-  #hasLeftEnd = () => this.#isLaidOut() && this.#below() >= 30 && this.#scroller.scrollTop < this.#view.endTop;
-
   #scrolled() {
-    const v = this.#view;
-    if (v.opening || !this.#isLaidOut()) return;
-    if (this.#below() < 30 && this.#hasEnd()) this.#reachedEnd();
-    else if (this.#hasLeftEnd()) v.atEnd = false;
-    v.place = this.#currentPlace();
+    if (this.#view.opening || !this.#scroller.isLaidOut()) return;
+    this.#scroller.scrolled(this.#hasEnd());
     this.#offerLatest();
     this.#extend();
     this.#markRead();
@@ -539,8 +399,8 @@ export class Timeline {
     const { read, unread } = this.#mark = this.#currentMark();
     if (v.opening) return;
     if (read < was.read && !this.#root) v.keepUnread = true; // on another device
-    if (unread && !was.unread && (!this.#isLooking() || !v.atEnd || unread > 1 || v.keepUnread)) v.readUpTo = read;
-    if (unread > was.unread && !this.#isLooking()) v.missed = true;
+    if (unread && !was.unread && (!this.#scroller.isLooking() || !v.atEnd || unread > 1 || v.keepUnread)) v.readUpTo = read;
+    if (unread > was.unread && !this.#scroller.isLooking()) v.missed = true;
   }
 
   /** blank is for erased accounts, whose messages get no events. @param {IsErased} isErased */
@@ -577,29 +437,13 @@ export class Timeline {
     }, 50);
   }
 
-  /** @param {KeyboardEvent} event */
-  #keyPressed(event) {
-    const { key } = event;
-    if (key === 'Escape') this.composer?.focus();
-    if (event.defaultPrevented || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
-    const target = /** @type {Element} */ (event.target);
-    const { messages } = this.#view.span;
-    const i = messages.findIndex((m) => `${m.seq}` === target.closest('article')?.dataset.seq);
-    const step = { ArrowUp: -1, ArrowDown: 1 }[key];
-    if (step) this.#nodeOf((i < 0 ? this.#lastVisible() : messages[i + step])?.seq)?.focus();
-    else if (key === 'ArrowRight' && target.matches('article') && !this.#root && !messages[i].notice) {
-      goTo(linkToThread(this.#conversation.id, rootOf(messages[i]) || messages[i].seq));
-    } else return;
-    event.preventDefault();
-  }
-
   // Who comes back goes on where they stopped reading. If that is still on the screen, nothing moves under the pointer.
   #cameBack() {
     const v = this.#view;
-    if (!this.#isLooking()) return this.#scrolled();
+    if (!this.#scroller.isLooking()) return this.#scrolled();
     const { read, unread } = this.#mark;
     const firstNew = read + 1 >= v.span.from && v.span.messages.find((m) => m.seq > read);
-    const scrolledBy = v.missed && v.atEnd && unread > 0 && !v.keepUnread && (!firstNew || (this.#bottomOf(firstNew.seq) ?? 0) <= 0);
+    const scrolledBy = v.missed && v.atEnd && unread > 0 && !v.keepUnread && (!firstNew || (this.#scroller.bottomOf(firstNew.seq) ?? 0) <= 0);
     v.missed = false;
     if (scrolledBy) this.#open(this.#conversation);
     else this.#scrolled();
@@ -609,7 +453,7 @@ export class Timeline {
   #poll() {
     const c = this.#conversation;
     if (!c.id || c.member || c.gone || !state.online || document.hidden) return;
-    const m = this.#lastVisible();
+    const m = this.#scroller.lastVisible();
     Promise.all([this.#root || findConversation(c.id), m && this.#reread({ before: m.seq + 1, limit: STEP })]).catch(() => {});
   }
 }

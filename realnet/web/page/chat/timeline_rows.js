@@ -1,0 +1,35 @@
+// What a timeline shows of its view: the rows, and the heading above the first message.
+
+/** @import { Conversation, Message } from './conversations.js' */
+/** @import { View } from './view.js' */
+import { isRoom } from '../lib/state.js';
+import { activityOf } from './activity.js';
+import { keptFor } from './conversations.js';
+import { titleOf } from './people.js';
+import { describeRow, isMine } from './row.js';
+
+/**
+ * describeRows has a text for the line between a thread's root and its replies.
+ * @param {Conversation} c @param {number} root @param {View} view @param {(m: Message) => {quoted?: Message, linked: Message[]}} referredBy
+ */
+export function describeRows(c, root, { readUpTo, runs, span: { messages, from } }, referredBy) {
+  const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));
+  return messages.flatMap((m, i) => {
+    const row = describeRow(c, m, { ...referredBy(m), previous: messages[i - 1], isNew: m === firstNew, inThread: root, several: runs.has(m.seq) });
+    if (m.seq !== root) return [row];
+    const replies = Math.max(activityOf(m).replies, messages.length - 1);
+    return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
+  });
+}
+
+/** describeBeginning says why nothing comes before the first message. @param {Conversation} c @param {number} root @returns {[title: string, text: string]} */
+export function describeBeginning(c, root) {
+  const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
+  if (c.erased >= (root || c.first - 1 || 1)) return [root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept];
+  if (root) return ['This thread began before you joined', 'You see only the replies that were written since.'];
+  let text = isRoom(c) ? 'This is the beginning of the room.' : 'This is the beginning of your conversation.';
+  if (c.last === 0) text = 'Nothing has been said here yet. Say hello!';
+  if (c.sharedHistory) text = 'This room is private. Its members can read all of it, also those who join later.';
+  if (c.first > 1) text = 'This room is private. You see what was said since you joined.';
+  return [isRoom(c) ? `Welcome to ${titleOf(c)}` : titleOf(c), `${text} ${kept}`.trim()];
+}
