@@ -93,6 +93,8 @@ var thePage = sync.OnceValue(func() pageVersion {
 
 // linkPage gives each file its path, and writes these into index.html. sources are by their path below page.
 func linkPage(sources map[string]string) pageVersion {
+	sources = maps.Clone(sources)
+	joined := joinModules(sources)
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
@@ -118,6 +120,9 @@ func linkPage(sources map[string]string) pageVersion {
 			imports[plain] = versioned
 			preloads += tag
 		}
+	}
+	for _, name := range joined {
+		imports["/"+name] = imports["/"+sharedModule]
 	}
 	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /PATH and a relative import are the same module
 	texts["/index.html"] = strings.NewReplacer(

@@ -165,7 +165,7 @@ func TestFileFailsToLoad(t *testing.T) {
 		{"main.js", "could not load main.js: the server answers with error 502", badGateway},
 		{"outbox.js", "could not load net/outbox.js", badGateway},
 		{"page.css", "could not load page.css", half},
-		{"keys.js", "could not load chat/keys.js", func(w http.ResponseWriter, r *http.Request) {
+		{"shared.js", "could not load shared.js", func(w http.ResponseWriter, r *http.Request) {
 			f.edited(func(body []byte) []byte { return body })(wrongType{w}, r)
 		}},
 		{"page.css", "still waiting for page.css", hang},

@@ -65,7 +65,7 @@ func TestOffboardingDeletedAccount(t *testing.T) {
 	ada.sees(".error", "No deleted account")
 	ada.submit("name", "lea")
 	ada.sees(".error", "lea exists")
-	c.give(chat.DeleteUser{Name: "lea"})
+	lea.do(chat.DeleteAccount{}, password)
 	postTo(t, url, `{"text":"one"}`, http.StatusOK)
 	ada.submit("name", "lea (deleted)")
 	ada.clicks("Revoke them instead", "Offboard")

@@ -24,7 +24,7 @@ func eachRelease(t *testing.T, level uint8, test func(*testing.T, proctest.Relea
 }
 
 // install makes the parleyd of a release that of all tests, until this one ends. So the test must not be parallel.
-func install(t *testing.T, r proctest.Release) (uninstall func()) {
+func install(t testing.TB, r proctest.Release) (uninstall func()) {
 	path, parleyd := program(t, "parleyd"), filepath.Join(r.Commands(t), "parleyd")
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -3,7 +3,7 @@
 import { layerOpened } from './lib/back.js';
 import { $, closeDialog, el, fill, isolated, removeAccountFromDocument, showError } from './lib/dom.js';
 import { emit, on, sleep, state, teamName } from './lib/state.js';
-import { call, check, connect, isSignedOut, request } from './net/connection.js';
+import { call, check, connect, forgetAhead, isSignedOut, request } from './net/connection.js';
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
 import { renewCookies } from './net/servers.js';
@@ -22,6 +22,7 @@ import { signIn } from './chat/signin.js';
 import { recount } from './chat/waiting.js';
 
 const SIGN_IN_PATHS = ['/approve', '/rescue', '/reset', '/signin'];
+const HEAD_START_MS = 1000;
 
 let bannerTimer = 0;
 let reminded = false; // the account has lacked a way to sign in that the team requires
@@ -125,13 +126,23 @@ async function catchUp() {
     return setTimeout(catchUp, 5000);
   }
   banner();
+  if (!state.open) return openAddress();
   emit('listed');
-  if (state.open) emit('reconnected');
-  else await route();
+  emit('reconnected');
+  prefetch();
+}
+
+// openAddress lets the first messages have the line and the processor before anything else.
+async function openAddress() {
+  const opening = route().catch(showError);
+  await Promise.race([opening, sleep(0)]);
+  emit('listed');
+  await Promise.race([opening, sleep(HEAD_START_MS)]);
+  forgetAhead();
+  setTimeout(prefetch);
 }
 
 on('online', catchUp);
-on('listed', prefetch);
 on('renamed', renderAccount);
 on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {})); // prefetch goes on trying
 
@@ -156,12 +167,12 @@ await window.Start?.ready(); // a proxy's own content policy may forbid start.js
 const session = await awaitSession();
 Object.assign(state, { me: session.identity, device: session.device, url: session.url || location.origin });
 if (location.pathname === '/join') history.replaceState(null, '', '/');
+connect();
 fill($('signin')).hidden = true;
 $('app').hidden = false;
 renderAccount();
 listen();
 startSender();
-connect();
 if (adminSection()) route(); // the cluster is shown even without a majority
 if (sessionStorage.getItem('several')) allowSeveralDevices();
 sessionStorage.removeItem('several');

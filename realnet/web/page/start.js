@@ -4,12 +4,18 @@
 
 /** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
 /** @typedef {{version: string, files: PageFile[], response: Response}} Page version is empty for 0.2, and for what is not Parley */
+/**
+ * @typedef {object} Early what a browser that is signed in asks of the page's own address, while the scripts load. Who uses a field deletes it
+ * @property {WebSocket} [socket] nothing is sent on it
+ * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session] answer is null after a failure
+ */
 
 /* exported Start */
 var Start = (() => {
   const STALL_MS = 4000; // without any file arriving. The page then says so, and after as long again it begins anew.
   const DOWNLOAD_MS = 15000;
   const QUICK_RELOADS = 4; // in a row, of one version. The next waits for a minute, and each further one twice as long.
+  const EARLY_MS = 5000; // a page that takes longer to start asks anew
   const CACHE = 'page'; // worker.js reads it
 
   const version = document.documentElement.dataset.version;
@@ -98,7 +104,8 @@ var Start = (() => {
   async function download({ url, integrity }, fresh) {
     const until = phase === 'running' ? performance.now() + DOWNLOAD_MS : 0;
     for (let tries = 0; tries < 4 || (tries < 32 && performance.now() < until); tries++) {
-      const response = await get(url, { integrity, cache: fresh || tries ? 'reload' : 'force-cache' }).catch(() => null);
+      const signal = AbortSignal.timeout(DOWNLOAD_MS * Math.min(tries + 1, 4)); // a slow line needs longer for shared.js
+      const response = await get(url, { integrity, signal, cache: fresh || tries ? 'reload' : 'force-cache' }).catch(() => null);
       const type = url.endsWith('.css') ? 'css' : 'script';
       if (response && response.ok && `${response.headers.get('Content-Type')}`.includes(type)) return response;
     }
@@ -167,6 +174,23 @@ var Start = (() => {
     else if (event instanceof ErrorEvent && event.filename.startsWith(location.origin)) fail(`Parley could not start: ${event.message}.`);
   }
 
+  /** @type {Early} */
+  const early = {};
+
+  async function askEarly() {
+    const { device } = JSON.parse(localStorage.getItem('servers') || '{}'); // net/servers.js writes it
+    if (!device) return;
+    const [began, stop] = [performance.now(), new AbortController()];
+    const answer = fetch('/api/session', { cache: 'no-store', signal: stop.signal }).then((response) => response.json()).catch(() => null);
+    early.session = { device, stop, result: answer.then((answer) => ({ answer, tookMs: performance.now() - began })) };
+    setTimeout(() => {
+      if (early.session) stop.abort();
+      if (early.socket) early.socket.close();
+      delete early.session;
+    }, EARLY_MS);
+    early.socket = new WebSocket(`${location.origin.replace('http', 'ws')}/api/socket?device=${device}`);
+  }
+
   // ready is for main.js. It returns if the page can start, and otherwise never.
   async function ready() {
     if (phase === 'loading') clearTimeout(timer);
@@ -189,6 +213,7 @@ var Start = (() => {
   box.append(again);
   const storage = isTooOld() ? null : storageProblem();
   if (storage) {
+    askEarly().catch(() => {}); // the page asks again, and says what is wrong
     say('Loading…');
     after(STALL_MS, stalled);
     new PerformanceObserver(() => phase === 'loading' && after(STALL_MS, stalled)).observe({ type: 'resource' });
@@ -199,5 +224,5 @@ var Start = (() => {
     phase = 'failed';
     say('This browser is too old for Parley. Use Safari 16.4, Chrome 111, Firefox 121, or a later version.');
   }
-  return { CACHE, version, ready, running, fetchPage, download };
+  return { CACHE, version, early, ready, running, fetchPage, download };
 })();

@@ -7,7 +7,7 @@
 //   only-unread    the list leaves out what is read. Below feature level 8, the browser keeps this one
 
 import { emit, hasLevel8, on, state, store, stored } from '../lib/state.js';
-import { ask } from '../net/connection.js';
+import { ask, askAhead } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { joined } from './conversations.js';
 
@@ -76,4 +76,5 @@ export const savedMessages = () => [...new Set([...choices.keys(), ...wishes.key
   return seq && choiceOf(key) ? { conversation, seq } : [];
 });
 
+on('returning', () => hasChoices() && askAhead({ listChoices: {} }));
 for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refresh);

@@ -18,7 +18,7 @@ import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
 import { finding, picking, showHelp } from './on_demand.js';
 import { labelOf, onPeople, titleOf } from './people.js';
-import { choose, mayPost, withAccountNames } from './questions.js';
+import { mayPost, offerChoice, withAccountNames } from './questions.js';
 import { changeRoom } from './rooms.js';
 import { takeBack } from './row_actions.js';
 
@@ -278,7 +278,7 @@ export class Composer {
     const why = `This text has ${bytes.toLocaleString()} bytes. A message can have ${state.hello.policy.maxBody.toLocaleString()}.`;
     const [isSame, text, files] = [this.#unchanged(), this.#input.value, this.#names().length];
     if (!text || !this.tray || this.tray.whyClosed()) return toast(why);
-    if (!await choose('Attach this text as a file?', `${why} Names in a file mention nobody.`, 'Attach as a file') || !isSame()) return;
+    if (!await offerChoice('Attach this text as a file?', `${why} Names in a file mention nobody.`, 'Attach as a file') || !isSame()) return;
     await this.tray.add([new File([text], 'message.txt', { type: 'text/plain' })]);
     if (this.#input.value === text && this.#names().length > files) typeInto(this.#input, '', 0, text.length);
   }

@@ -3,7 +3,7 @@
 import { toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { emit, hasLevel8, isGroup, isRoom, knowsLevel7, on, state, stored } from '../lib/state.js';
-import { ask, askNow } from '../net/connection.js';
+import { ask, askAhead, askNow } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { erasing } from './on_demand.js';
 import { askAbout, hasAccount, labelOf, personOf } from './people.js';
@@ -77,12 +77,15 @@ function take(summary, index) {
   emit('changed', c);
 }
 
+/** @param {number} [after] */
+const listQuery = (after) => ({ listConversations: { after, groups: knowsLevel7() || undefined } });
+
 export async function loadConversations() {
   const missing = new Set(joined().map((c) => c.id));
   /** @type {import('../net/connection.js').AnswerTo<'listConversations'> | undefined} */
   let reply;
   do {
-    reply = await ask({ listConversations: { after: reply?.listing.conversations.at(-1)?.id, groups: knowsLevel7() || undefined } });
+    reply = await ask(listQuery(reply?.listing.conversations.at(-1)?.id));
     for (const c of reply.listing.conversations) {
       missing.delete(c.id);
       take(c, reply.index);
@@ -149,6 +152,7 @@ export const alertsOf = (id) => /** @type {Alerts} */ (stored(`level ${id}`) || 
 /** levelOf says what notifies. Without a choice, a room notifies of mentions, but counts all messages. @param {{id: number, name: string}} c */
 export const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');
 
+on('returning', () => askAhead(listQuery()));
 on('summary', take);
 
 on('push', (push) => {

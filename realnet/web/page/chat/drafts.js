@@ -2,8 +2,8 @@
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { toast } from '../lib/dom.js';
-import { accountKey, emit, position, store, stored } from '../lib/state.js';
-import { ask, askNow, hasSurvived } from '../net/connection.js';
+import { accountKey, emit, on, position, store, stored } from '../lib/state.js';
+import { ask, askAhead, askNow, hasSurvived, survivalQuery } from '../net/connection.js';
 import { textOf } from './attachments.js';
 import { NO_CONVERSATION, joined, threadMessages } from './conversations.js';
 import { titleOf } from './people.js';
@@ -136,6 +136,8 @@ export async function checkDrafts() {
     if (root && (text || files)) toast(`A thread that you were writing in is gone. What you wrote is kept as a draft for ${titleOf(c)}.`);
   }
 }
+
+on('returning', () => Object.values(origins()).forEach((origin) => origin?.root && askAhead(survivalQuery(origin.at))));
 
 /** joinDrafts has the texts and the files of both, and the targets of the first. @param {Draft} a @param {Draft} b @returns {Draft} */
 export const joinDrafts = (a, b) => ({ ...a, text: [a.text, b.text].filter(Boolean).join('\n'), files: a.files?.concat(b.files ?? []) ?? b.files });

@@ -3,7 +3,7 @@
 
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
 import { isGroup, isRoom, knowsLevel7, on, state } from '../lib/state.js';
-import { ask } from '../net/connection.js';
+import { ask, askAhead } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { runNow } from '../net/sender.js';
 import { loader, withViews } from './on_demand.js';
@@ -253,6 +253,7 @@ export function showFromDirectory(title, show) {
 /** showPerson opens a person's card. @param {string} name */
 export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loaded.showCard(name));
 
+on('returning', () => knowsLevel7() && queueMicrotask(() => askAhead({ listPeople: {} }))); // last, as nothing waits for this long answer
 on('online', () => {
   if (knowsLevel7()) reading ??= readDirectory().catch(() => { reading = null; });
   changed();

@@ -9,7 +9,7 @@
 /** @import { Conversation } from './conversations.js' */
 import { $, fill, showError } from '../lib/dom.js';
 import { emit, knowsLevel7, on, state, store, stored } from '../lib/state.js';
-import { askNow } from '../net/connection.js';
+import { askAhead, askNow } from '../net/connection.js';
 import { Composer } from './composer.js';
 import { findConversation, findPerson, joined, linkTo } from './conversations.js';
 import { noteRoot } from './drafts.js';
@@ -71,10 +71,13 @@ function decoded(name) {
   }
 }
 
+/** @param {number} conversation @param {number} seq */
+const messageQuery = (conversation, seq) => ({ history: { conversation, after: seq - 1, limit: 1 } });
+
 /** findRoot gives the root of a message that only its thread shows, or 0. @param {Conversation} c @param {number} seq */
 async function findRoot(c, seq) {
   if (c.id === shown.id && timeline.held(seq)) return 0;
-  const reply = await askNow({ history: { conversation: c.id, after: seq - 1, limit: 1 } }).catch(() => null); // the timeline says what is wrong
+  const reply = await askNow(messageQuery(c.id, seq)).catch(() => null); // the timeline says what is wrong
   const m = reply?.thread.messages.at(0);
   return m?.seq === seq && m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0;
 }
@@ -114,6 +117,7 @@ async function openConversation() {
  * @param {Conversation} c @param {number} root @param {number} [seq]
  */
 async function show(c, root, seq) {
+  const isFirst = !shown.address;
   const isOpen = c.id > 0 && c.id === shown.id;
   if (root && isOpen && !shown.root && !history.state?.visit) history.replaceState({ ...history.state, followsConversation: true }, '');
   const visit = beginVisit(c, root, seq);
@@ -122,13 +126,15 @@ async function show(c, root, seq) {
   store('open', `${c.id}`);
   $('app').classList.remove('menu');
   state.open = c;
+  const showMessages = () => !stays && timeline.show(c, { seq: root ? undefined : seq, visit });
+  const begun = isFirst && !root && showMessages(); // nothing is cached, so it only asks. The rest is drawn until the answer comes
   if (!root) hideThread();
   renderTitle(c);
   if (!stays) composer.show(c);
   recount();
   state.thread = root;
   if (root) noteRoot(timeline.held(root)); // without a connection, the thread's own timeline may not get it
-  const opening = [!stays && timeline.show(c, { seq: root ? undefined : seq, visit }), root && panes.thread?.show(c, root, seq, visit)];
+  const opening = [begun || showMessages(), root && panes.thread?.show(c, root, seq, visit)];
   emit('opened');
   await Promise.all(opening);
 }
@@ -158,6 +164,12 @@ function renderTitle(c) {
   fill($('topic'), c.group ? groupOf(c) : renderLine(c.topic || partner?.status || partner?.title));
   $('details').hidden = c.gone;
 }
+
+on('returning', () => {
+  const [, id, root, seq] = Array.from(address().match(CONVERSATION) ?? [], Number);
+  if (root) threading().catch(() => {}); // find tries again
+  else if (seq) askAhead(messageQuery(id, seq));
+});
 
 onPeople(() => state.open && renderTitle(state.open));
 

@@ -226,7 +226,9 @@ export class Timeline {
 
   /** @param {Range} range */
   async #fetch(range) {
-    return await this.#isConnected() ? fetchSpan(this.#conversation, this.#root, range) : null;
+    const { id, gone } = this.#conversation;
+    const mayAsk = (state.online && id && !gone) || await this.#isConnected(); // without await, the query leaves before the caller draws
+    return mayAsk ? fetchSpan(this.#conversation, this.#root, range) : null;
   }
 
   /** @param {Span} page */

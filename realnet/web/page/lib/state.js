@@ -12,7 +12,7 @@ export const state = {
   device: '',
   index: 0, // the highest position in the log that a server has named …
   check: 0, // … and its check of the log up to there
-  firstIndex: 0, // that position when the page was first online
+  firstIndex: 0, // the position at which the first feed began
   connection: '', // names the socket
   url: '', // under which others open the page
   online: false, // the feed is attached
@@ -24,6 +24,7 @@ export const state = {
 
 /**
  * @typedef {object} Events what listeners get
+ * @property {[]} returning a return visit sends its first frames. Listeners may call askAhead
  * @property {[]} online the feed is attached, and anything may have been missed before
  * @property {[why: string]} offline
  * @property {[code: string, by?: string]} ended the device is signed out
@@ -54,7 +55,7 @@ export const state = {
 const listeners = {
   online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [], renamed: [],
   activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
-  chosen: [], drafted: [],
+  chosen: [], drafted: [], returning: [],
 };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */

@@ -3,7 +3,7 @@
 /** @import { EventPush, Hello } from '../lib/state.js' */
 /** @import { Watch } from './failover.js' */
 import { base64, utf8 } from '../lib/bytes.js';
-import { emit, knowsLevel7, sleep, state } from '../lib/state.js';
+import { emit, knowsLevel7, position, sleep, state } from '../lib/state.js';
 import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
 import { Refusal, explain } from './refusals.js';
 import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
@@ -86,6 +86,17 @@ let lastID = 0;
 let feed = { n: 0, acked: 0, since: 0 };
 /** @type {Map<number, {since: number, answer(reply: Received.Reply): void}>} the open calls by id, oldest first */
 const calls = new Map();
+/** @type {Frame[] | null} what the feed has brought before a majority has confirmed the device */
+let held = null;
+/** @type {Map<string, Promise<Received.Reply>>} the calls of askAhead, by their query as JSON */
+const ahead = new Map();
+
+/** takeEarlySocket gives the socket of start.js, if that leads to the same place. @param {string} url */
+function takeEarlySocket(url) {
+  const early = window.Start?.early.socket;
+  delete window.Start?.early.socket;
+  return early?.url === url && early.readyState <= WebSocket.OPEN ? early : void early?.close();
+}
 
 // connect opens a socket to the server that has last answered a search.
 export function connect() {
@@ -94,12 +105,14 @@ export function connect() {
   watch = mine;
   own = address;
   leaving = true; // until the feed is attached
-  socket = new WebSocket(`${address.replace('http', 'ws')}/api/socket?device=${state.device}`);
+  const url = `${address.replace('http', 'ws')}/api/socket?device=${state.device}`;
+  const early = takeEarlySocket(url);
+  socket = early ?? new WebSocket(url);
   state.connection = crypto.randomUUID();
-  socket.onopen = () => {
+  const begin = socket.onopen = () => {
     opened(mine, performance.now());
     endSearch();
-    attach();
+    (early ? attachAtOnce : attach)();
   };
   socket.onmessage = (event) => {
     heard(mine, performance.now());
@@ -113,6 +126,7 @@ export function connect() {
     const delayMs = 50 + (document.hidden ? HIDDEN_RETURN_MS : 100) * Math.random();
     if (worked) after(delayMs, () => over || search || socket || (takeStandby(own) ? connect() : reconnect()));
   };
+  if (early && early.readyState === WebSocket.OPEN) begin();
   keepWatch();
 }
 
@@ -167,7 +181,8 @@ function drop(why = 'The connection is lost.') {
     socket.onopen = socket.onmessage = socket.onclose = null;
     socket.close();
   }
-  socket = null;
+  socket = held = null;
+  forgetAhead();
   state.online = false;
   for (const { answer } of calls.values()) answer(LOST);
   if (over) return;
@@ -198,14 +213,55 @@ export function check() {
   else if (watch?.phase === 'well') checkSocket();
 }
 
-async function attach() {
+// identify has a majority confirm the device, and what this tab has shown. It gives nothing if the socket is of no more use.
+async function identify() {
   const { connection } = state;
   const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
-  if (!socket || state.connection !== connection) return;
-  if (who.code === 'E_OTHER_HISTORY' && who.epoch === state.hello.epoch) return emit('wentBack');
-  if (who.code || !who.identity) return drop(who.why || explain(who.code));
+  if (!socket || state.connection !== connection) return undefined;
+  if (who.code === 'E_OTHER_HISTORY' && who.epoch === state.hello.epoch) return void emit('wentBack');
+  if (who.code || !who.identity) return void drop(who.why || explain(who.code));
   state.me = who.identity;
-  send({ attaches: [{ sub: 1, fromCursor: true, epoch: who.epoch, index: who.index, rooms: true, reads: true, live: true, level: LEVEL }] });
+  return who;
+}
+
+/** @param {{epoch: number, index: number}} from the server first catches up to there */
+const askForFeed = ({ epoch, index }) => send({ attaches: [{ sub: 1, fromCursor: true, epoch, index, rooms: true, reads: true, live: true, level: LEVEL }] });
+
+async function attach() {
+  const who = await identify();
+  if (who) askForFeed(who);
+}
+
+// attachAtOnce is for a page that has shown nothing yet. It sends its first questions together, but uses no answer before that of identify.
+// A server that is behind may refuse the feed. The next connection then takes one step after the other.
+async function attachAtOnce() {
+  const frames = held = /** @type {Frame[]} */ ([]);
+  askForFeed(position());
+  const identified = identify();
+  emit('returning');
+  const who = await identified;
+  if (!who || !socket) return;
+  held = null;
+  feed.since = who.index;
+  for (const frame of frames) if (socket) receive(frame);
+}
+
+/** askAhead sends a query that the page will ask when it is online. @param {Sent.Call} query */
+export function askAhead(query) {
+  const key = JSON.stringify(query);
+  if (!ahead.has(key)) ahead.set(key, call(query));
+}
+
+// forgetAhead drops the answers that the start has not used, because they grow old.
+export const forgetAhead = () => ahead.clear();
+
+/** callOrTake refuses an answer from before the feed began, because nothing would tell what has changed in between. @param {Sent.Call} query */
+async function callOrTake(query) {
+  const key = JSON.stringify(query);
+  const asked = ahead.get(key);
+  ahead.delete(key);
+  const reply = asked && await asked;
+  return reply && reply.index >= feed.since ? reply : call(query);
 }
 
 /**
@@ -234,15 +290,16 @@ function receive({ error, hello, servers, address, attached = [], pushes = [], r
   if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open); // its messages have other actions
   if (servers) learnServers(servers);
   own = address || own;
+  held?.push({ attached: attached.splice(0), pushes: pushes.splice(0), closings: closings.splice(0) });
   for (const { index, check } of [...attached, ...pushes, ...replies]) {
     if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
   }
   for (const a of attached) {
-    feed = { n: a.after, acked: a.after, since: a.index };
+    feed = { n: a.after, acked: a.after, since: Math.max(a.index, feed.since) };
     failures = 0;
     leaving = false;
     state.online = true;
-    state.firstIndex ||= state.index;
+    state.firstIndex ||= feed.since;
     emit('online');
   }
   takePushes(pushes);
@@ -333,6 +390,9 @@ export function askNow(query) {
 /** @type {Map<string, Promise<boolean>>} the answers of hasSurvived. They stay true to the end, as a restore or a rollback loads the page anew */
 const survivors = new Map();
 
+/** @param {Anchor} at */
+export const survivalQuery = ({ epoch, index, check }) => /** @type {{whoami: {}}} */ ({ whoami: {}, epoch, anchor: index, check });
+
 /**
  * hasSurvived says whether the cluster still has its log up to a position. If not, the ids and numbers that the page knew there may
  * have gone to other conversations and messages.
@@ -340,9 +400,8 @@ const survivors = new Map();
  */
 export async function hasSurvived(at) {
   if (at.epoch !== state.hello.epoch) return Outbox.survived(at, state.hello);
-  const query = { whoami: {}, epoch: at.epoch, anchor: at.index, check: at.check };
   const key = JSON.stringify(at);
-  const answer = survivors.get(key) ?? ask(/** @type {{whoami: {}}} */ (query)).then(() => true, (/** @type {Refusal} */ error) => {
+  const answer = survivors.get(key) ?? ask(survivalQuery(at)).then(() => true, (/** @type {Refusal} */ error) => {
     if (error.code === 'E_OTHER_HISTORY') return false;
     survivors.delete(key);
     throw error;
@@ -354,7 +413,7 @@ export async function hasSurvived(at) {
 /** @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @param {() => boolean} goOn @returns {Promise<AnswerTo<Q>>} */
 async function repeat(query, goOn) {
   for (;;) {
-    const reply = state.online ? await call(/** @type {Sent.Call} */ (query)) : LOST;
+    const reply = state.online ? await callOrTake(/** @type {Sent.Call} */ (query)) : LOST;
     if (!reply.code) return /** @type {AnswerTo<Q>} */ (reply);
     if (!TEMPORARY.includes(reply.code) || !goOn()) throw new Refusal(reply.code, reply);
     await sleep(reply.afterMs || 250);

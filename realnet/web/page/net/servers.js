@@ -84,14 +84,27 @@ async function fetchJSON(method, url, signal, withinMs, body) {
   }
 }
 
+/** askSession takes over the request of start.js, unless another tab has signed in or out since. @param {string} address @param {AbortSignal} signal */
+async function askSession(address, signal) {
+  const early = window.Start?.early.session;
+  delete window.Start?.early.session;
+  if (early && address === home && early.device === recall().device) {
+    signal.addEventListener('abort', () => early.stop.abort());
+    return early.result;
+  }
+  early?.stop.abort();
+  const began = performance.now();
+  return { answer: await fetchJSON('GET', `${address}/api/session`, signal, REQUEST_MS), tookMs: performance.now() - began };
+}
+
 /** @param {Search<SignIn>} search @param {AbortSignal} [signal] @returns {Promise<Found<SignIn> | null>} */
 async function runSearch(search, signal) {
   const over = new AbortController();
   let wake = () => {};
   for (let now = search.began; now < searchEnd(search) && !signal?.aborted; now = performance.now()) {
     for (const address of toAsk(search, now)) {
-      fetchJSON('GET', `${address}/api/session`, over.signal, REQUEST_MS).then((answer) => {
-        answered(search, address, answer?.hello ? answer : null, now, performance.now()); // a proxy's error may be JSON, too
+      askSession(address, over.signal).then(({ answer, tookMs }) => {
+        answered(search, address, answer?.hello ? answer : null, performance.now() - tookMs, performance.now()); // a proxy's error may be JSON, too
         wake();
       });
     }
