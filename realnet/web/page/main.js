@@ -2,7 +2,7 @@
 
 import { layerOpened } from './lib/back.js';
 import { $, closeDialog, el, fill, isolated, removeAccountFromDocument, showError } from './lib/dom.js';
-import { emit, on, sleep, state, teamName } from './lib/state.js';
+import { emit, firstScreen, on, sleep, state, teamName } from './lib/state.js';
 import { call, check, connect, forgetAhead, isSignedOut, request } from './net/connection.js';
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
@@ -22,7 +22,6 @@ import { signIn } from './chat/signin.js';
 import { recount } from './chat/waiting.js';
 
 const SIGN_IN_PATHS = ['/approve', '/rescue', '/reset', '/signin'];
-const HEAD_START_MS = 1000;
 
 let bannerTimer = 0;
 let reminded = false; // the account has lacked a way to sign in that the team requires
@@ -129,7 +128,6 @@ async function catchUp() {
   if (!state.open) return openAddress();
   emit('listed');
   emit('reconnected');
-  prefetch();
 }
 
 // openAddress lets the first messages have the line and the processor before anything else.
@@ -137,12 +135,13 @@ async function openAddress() {
   const opening = route().catch(showError);
   await Promise.race([opening, sleep(0)]);
   emit('listed');
-  await Promise.race([opening, sleep(HEAD_START_MS)]);
+  await opening;
   forgetAhead();
-  setTimeout(prefetch);
+  requestAnimationFrame(() => setTimeout(emit, 0, 'drawn'));
 }
 
 on('online', catchUp);
+on('listed', () => firstScreen.then(prefetch));
 on('renamed', renderAccount);
 on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {})); // prefetch goes on trying
 

@@ -3,7 +3,7 @@
 /** @import { Sign } from './signs.js' */
 import { $, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
-import { isGroup, isRoom, on, state } from '../lib/state.js';
+import { firstScreen, isGroup, isRoom, on, state } from '../lib/state.js';
 import { choiceOf, hasChoices, toggleChoice } from './choices.js';
 import { linkTo } from './conversations.js';
 import { avatarOf, headingOf, isOnline, onPeople, othersIn, personOf, titleOf } from './people.js';
@@ -122,6 +122,7 @@ function renderEdgesSoon() {
 
 /** @param {string} mark @returns {Promise<string>} */
 async function drawIcon(mark) {
+  await firstScreen;
   const canvas = el('canvas', { width: 64, height: 64 });
   const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
   const logo = /** @type {HTMLImageElement} */ ($('logo'));

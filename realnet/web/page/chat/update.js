@@ -5,7 +5,7 @@
 // Each check costs a server a TLS handshake, so a tab checks rarely. A server gets a new version only by a restart, which ends the
 // tab's socket. The other servers may be upgraded later and unnoticed, so the checks go on after that, with pauses that double.
 
-import { on, sleep, state } from '../lib/state.js';
+import { firstScreen, on, sleep, state } from '../lib/state.js';
 import { unsentTexts } from '../net/sender.js';
 import './installed.js';
 
@@ -138,6 +138,7 @@ function checkSoon() {
 }
 
 async function follow() {
+  if (!fromServer) await firstScreen;
   if (expected !== null && expected !== Start.version) await sleep(MIN_PAUSE_MS); // the reload has brought another version: no loop
   for (let opened = expected === null; ; opened = false) {
     const woken = new Promise((resolve) => { wake = () => resolve(null); });

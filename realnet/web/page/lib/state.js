@@ -25,6 +25,7 @@ export const state = {
 /**
  * @typedef {object} Events what listeners get
  * @property {[]} returning a return visit sends its first frames. Listeners may call askAhead
+ * @property {[]} drawn the browser has drawn what the address names
  * @property {[]} online the feed is attached, and anything may have been missed before
  * @property {[why: string]} offline
  * @property {[code: string, by?: string]} ended the device is signed out
@@ -55,7 +56,7 @@ export const state = {
 const listeners = {
   online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [], renamed: [],
   activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
-  chosen: [], drafted: [], returning: [],
+  chosen: [], drafted: [], returning: [], drawn: [],
 };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
@@ -139,3 +140,6 @@ export const position = () => ({ epoch: state.hello.epoch, index: state.index, c
 
 /** @type {(ms: number) => Promise<void>} */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+
+// firstScreen is for work that can wait until the first messages show. It waits no longer than 1.5 s, because they may never come.
+export const firstScreen = Promise.race([new Promise((done) => on('drawn', () => done(null))), sleep(1500)]);
