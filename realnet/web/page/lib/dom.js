@@ -235,9 +235,15 @@ export function formDialog(title, fields, label, submit, style) {
  * @param {string} title @param {Child} text @param {string} label @param {() => unknown} action @param {Classes} style
  */
 export function confirm(title, text, label, action, style = '.danger') {
-  const question = el('p', text);
-  formDialog(title, question, label, action, style);
-  question.after(el('div.buttons', question.nextSibling, button('Cancel', closeDialog)));
+  formDialog(title, el('p', text), label, action, style);
+  offerCancel();
+}
+
+// offerCancel puts Cancel beside the button of the dialog's form.
+export function offerCancel() {
+  const go = theDialog().querySelector('form > button:last-of-type');
+  go?.before(el('div.buttons'));
+  go?.previousElementSibling?.append(go, button('Cancel', closeDialog));
 }
 
 /**

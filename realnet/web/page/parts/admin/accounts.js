@@ -34,7 +34,7 @@ const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
 const stateOf = (a) => (a.suspended ? tag('Suspended', true) : a.removed ? tag('Removed', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
 
 /** @param {Account & {shown: string}} a shown: its display name */
-const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), ways?.waysOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online',
+const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), ways?.waysOf(a), a.devices ? count(a.devices, 'device') : !isUnclaimed(a) && 'no device', a.online && 'online',
   a.fileBytes && `${size(a.fileBytes)} of files`, a.tokenHolder && `token given to ${a.tokenHolder}`].filter(Boolean).join(' · ');
 
 /** @returns {Section} */

@@ -1,7 +1,7 @@
 // Deleting a room, and erasing an account. A server first says what would go, and the administrator types the name again.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { $, button, closeDialog, dialog, el, field, form, formDialog, thisDialog, toast } from '../../lib/dom.js';
+import { dialog, el, field, form, formDialog, offerCancel, thisDialog, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
@@ -23,9 +23,7 @@ const bare = (typed) => oneLine(typed).replace(/^[@#]/, '');
 /** @param {string} title @param {Child} text @param {string} name @param {string} label @param {(typed: string) => unknown} action @param {Child} [more] */
 function confirmByName(title, text, name, label, action, more) {
   formDialog(title, [el('p', text), more, el('p', FINAL), field(`Type ${name} to confirm`, 'name', { maxLength: 200 })], label, (values) => action(bare(values.name)), '.danger');
-  const go = $('dialog').querySelector('.danger');
-  go?.before(el('div.buttons'));
-  go?.previousElementSibling?.append(go, button('Cancel', closeDialog));
+  offerCancel();
 }
 
 /** @param {{id: number, name: string}} room */

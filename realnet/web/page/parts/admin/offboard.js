@@ -1,7 +1,7 @@
 // A departure: one dialog shows what somebody leaves behind, and one command hands it over or ends it.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { $, button, checkbox, closeDialog, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
+import { $, button, checkbox, closeDialog, dialog, el, field, form, offerCancel, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -9,7 +9,7 @@ import { Refusal, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { loadConversations } from '../../chat/conversations.js';
 import { grant } from '../../chat/namesake.js';
-import { askAbout, directory, everybody, headingOf } from '../../chat/people.js';
+import { askAbout, directory, everybody, headingOf, labelOf } from '../../chat/people.js';
 import { askForDeleted } from './erasure.js';
 
 addRefusals({ E_BAD_HANDOVER: 'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.' });
@@ -54,7 +54,7 @@ function renderPlan(b, botHooks) {
   const links = [...b.invites.map((v) => `An invite with ${count(v.uses, 'use')} left`), b.resetLinks && count(b.resetLinks, 'reset link')].filter(Boolean);
   return [
     el('p', b.deleted ? `${b.name} is deleted. ${b.hooks.length + b.bots.length > 0 ? 'This still works:' : 'No webhook or token is known to be theirs.'}`
-      : `${b.name} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
+      : `${labelOf(b.name)} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
     b.rooms.length + b.hooks.length > 0 && handoverField(b.uid),
     part('Rooms', b.rooms.map((r) => renderRoom(r, 'no other owner')),
       'A room with no other owner goes to that person, if they are a member. Otherwise administrators manage it. Nobody is added to a room.',
@@ -107,6 +107,7 @@ export async function offboard(name, uid) {
     };
     return to ? grant(to, 'Offboard', give) : give();
   }, '.danger'));
+  offerCancel();
   $('dialog-title').focus(); // so that no key answers by accident
 }
 

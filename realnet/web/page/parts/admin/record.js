@@ -2,6 +2,7 @@
 
 /** @import { Section } from './admin.js' */
 import { button, el } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
 import { teamName } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { fileViews } from '../../chat/on_demand.js';
@@ -10,6 +11,9 @@ import { setText, showRows } from './elements.js';
 
 /** @param {number} before @param {number} [limit] */
 const page = async (before, limit) => (await askNow({ listActions: { before, limit } })).actions;
+
+/** inWords makes "for 7 days" of "for 168h0m0s". @param {string} text */
+const inWords = (text) => text.replace(/(?<=for )(\d+)h0m0s\b/, (_, hours) => (hours % 24 ? count(Number(hours), 'hour') : count(hours / 24, 'day')));
 
 /** @returns {Section} */
 export function recordSection() {
@@ -21,7 +25,7 @@ export function recordSection() {
 
   function render() {
     showRows(list, shown.actions, ({ by, date, text }) => el('li', { tabIndex: -1 },
-      el('span.words', el('b', el('strong', by || 'An operator'), ' ', el('bdi', text)), ' ', el('small', dateAndTime(date)))));
+      el('span.words', el('b', el('strong', by || 'An operator'), ' ', el('bdi', inWords(text))), ' ', el('small', dateAndTime(date)))));
     setText(status, shown.actions.length ? 'What administrators and operators did, the newest first. It never has what a message said.' : 'Nothing is recorded yet.');
     more.hidden = !shown.next;
   }

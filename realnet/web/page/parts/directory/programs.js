@@ -85,7 +85,7 @@ export function renderHook(hook, listed, showAgain) {
     toast(`The webhook ${name} is revoked.`);
     if (isShown()) await showAgain?.();
   });
-  return el('li',
+  return el('li.hook',
     el('span.words', el('b', name, !showAgain && [' in ', headingOf({ name: roomName })]), ' ',
       el('small', `Made by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`),
       stopped && el('small.stopped', ` Stopped: ${stopped}`)),

@@ -68,9 +68,9 @@ function listRooms(archived) {
       list.querySelector('a')?.click();
     },
   });
-  const actions = archived ? button('Back', browseRooms) : [!state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms, '.quiet'),
-    hasLevel8() && button('Archived', () => listRooms(true), '.quiet'), state.me.admin && button('Clean up', cleanRooms, '.quiet')];
-  dialog(archived ? 'Archived rooms' : 'Rooms', el('div.buttons', actions), filter, found, list, more, asking);
+  const actions = [!state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms), state.me.admin && button('Clean up', cleanRooms)];
+  const others = hasLevel8() && button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
+  dialog(archived ? 'Archived rooms' : 'Rooms', !archived && el('div.buttons', actions), filter, el('div.counted', found, others), list, more, asking);
   const isShown = thisDialog();
   return load(asking, async () => {
     for (let goesOn = true; goesOn && isShown();) {

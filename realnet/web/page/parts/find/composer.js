@@ -157,10 +157,14 @@ export class Suggestions {
     this.#list.show(name, options, usual);
   }
 
-  // fit keeps the list on the part of the screen that a keyboard leaves.
+  // fit keeps the list on the part of the screen that a keyboard leaves. In Threads there may be more room below the field.
   #fit() {
     const { element } = this.#list;
-    element.style.setProperty('--above', `${element.getBoundingClientRect().top - (visualViewport?.offsetTop ?? 0)}px`);
+    const { offsetTop = 0, height = innerHeight } = visualViewport ?? {};
+    const [{ top }, { bottom }] = [element, this.#input.form ?? element].map((node) => node.getBoundingClientRect());
+    const room = { above: top - offsetTop, field: bottom - top, below: offsetTop + height - bottom };
+    for (const [name, px] of Object.entries(room)) element.style.setProperty(`--${name}`, `${px}px`);
+    element.classList.toggle('downward', room.below > Math.min(room.above, 240));
   }
 }
 
