@@ -159,6 +159,14 @@ func TestRollbackScripts(t *testing.T) {
 			w.calm()
 			w.rollBack(50)
 		}},
+		{"a tab that marks a message as read before the probe notices", "if (!unchecked(box, session)) anchorAt", "if (true) anchorAt", func(w *world) {
+			w.write(w.tabs[0], "lost", false)
+			w.calm()
+			w.rollBack(50)
+			seen := w.tabs[0].session
+			seen.Index, seen.Check = 50, w.checkAt(50)
+			w.call("rely", w.boxes[w.tabs[0].box], seen)
+		}},
 		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *world) {
 			w.cluster.log = append(w.cluster.log, make([]attempt, 50)...)
 			w.write(w.tabs[0], "once", false)

@@ -50,6 +50,7 @@ const Outbox = (() => {
       left: 0, // the epoch before
       falseEpoch: false, // it lay in the future when the box first met it
       anchor: /** @type {Anchor | null} */ (null), // every attempt shows it, and a cluster that went back in time refuses it
+      nextAnchor: /** @type {Anchor | null} */ (null), // takes its place once it has been accepted
       checked: /** @type {string[]} */ ([]), // the last connections on which the anchor was accepted
       rollbacks: 0, // how often it was refused
       notice: '', // what the user has to be told about the cluster, as a code
@@ -135,7 +136,7 @@ const Outbox = (() => {
 
   /**
    * unchecked tells whether the cluster may have gone back in time before this connection was made.
-   * @param {Box} box @param {Session} session
+   * @param {Box} box @param {{connection: string}} session
    */
   function unchecked(box, session) {
     return box.anchor?.epoch === box.epoch && !box.checked.includes(session.connection);
@@ -184,6 +185,10 @@ const Outbox = (() => {
    * @param {Box} box @param {Session} session @param {number} now @param {string[]} passwords
    */
   function attempt(box, session, now, passwords) {
+    if (box.nextAnchor && !unchecked(box, session)) {
+      if (box.nextAnchor.epoch === box.epoch) anchorAt(box, box.nextAnchor);
+      Object.assign(box, { nextAnchor: null, checked: [] });
+    }
     if (!hasWork(box, session) || wait(box, now) > 0) return null;
     if (box.next === 0 || unchecked(box, session)) return begin(box, session, now, '', { dseq: PROBE, void: {} });
 
@@ -218,10 +223,14 @@ const Outbox = (() => {
 
   /**
    * rely goes before a line that names a message or a file. The tab has seen that, so the box must hear if the tab's position is lost.
-   * @param {Box} box @param {Anchor} session
+   * That position may be from after a rollback. So it must not replace an anchor that has yet to reveal the rollback.
+   * @param {Box} box @param {Anchor & {connection: string}} session
    */
   function rely(box, session) {
-    if (session.epoch === box.epoch) anchorAt(box, session);
+    const { epoch, index, check } = session;
+    if (epoch !== box.epoch) return;
+    if (!unchecked(box, session)) anchorAt(box, { epoch, index, check });
+    else if (box.nextAnchor?.epoch !== epoch || index > box.nextAnchor.index) box.nextAnchor = { epoch, index, check };
   }
 
   /**

@@ -5,7 +5,7 @@
 
 /** @import { Stored, Uploaded } from './store.js' */
 /** @import { Watcher } from './transfer.js' */
-import { on, position } from '../../lib/state.js';
+import { on, position, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, run, update } from '../../net/sender.js';
 import { withoutLocation } from './location.js';
@@ -70,7 +70,7 @@ export async function uploadBlob(blob, name, key, watcher) {
   const history = await currentHistory();
   const file = await transfer(blob, name, key, watcher);
   await ask({ whoami: {} }); // its answer moves the page's position behind the file
-  await update((box) => Outbox.rely(box, position()));
+  await update((box) => Outbox.rely(box, { ...position(), connection: state.connection }));
   return { file, history };
 }
 
