@@ -10,16 +10,16 @@ import (
 // Modules are joined in the order of their imports, and other files import from the result.
 func TestJoinModules(t *testing.T) {
 	sources := map[string]string{
-		"main.js":      "import './chat/a.js';\n",
-		"chat/a.js":    "import {\nn } from '../lib/b.js';\nexport { n };\nexport const p = () => import('../parts/p/p.js');\n",
-		"lib/b.js":     "export let n = 1;\nexport async function f() {}\n",
-		"parts/p/p.js": "import { n } from '../../chat/a.js';\nimport './q.js';\n",
+		"main.js":            "import './chat/row.js';\n",
+		"chat/row.js":        "import {\nn } from '../lib/dom.js';\nexport { n };\nexport const p = () => import('../parts/find/find.js');\n",
+		"lib/dom.js":         "export let n = 1;\nexport async function f() {}\n",
+		"parts/find/find.js": "import { n } from '../../chat/row.js';\nimport './list.js';\n",
 	}
 	want := map[string]string{
-		"main.js":      "import './shared.js';\n",
-		"parts/p/p.js": "import { n } from './../../shared.js';\nimport './q.js';\n",
-		"shared.js": "export let n; export const {f} = (function () { // lib/b.js\nn = 1;\nasync function f() {}\nreturn {f}; })();\n" +
-			"export const {p} = (function () { // chat/a.js\n\n\n\nconst p = () => import('./parts/p/p.js');\nreturn {p}; })();\n",
+		"main.js":            "import './shared.js';\n",
+		"parts/find/find.js": "import { n } from './../../shared.js';\nimport './list.js';\n",
+		"shared.js": "export let n; export const {f} = (function () { // lib/dom.js\nn = 1;\nasync function f() {}\nreturn {f}; })();\n" +
+			"export const {p} = (function () { // chat/row.js\n\n\n\nconst p = () => import('./parts/find/find.js');\nreturn {p}; })();\n",
 	}
 	if joinModules(sources); !maps.Equal(sources, want) {
 		t.Errorf("got %q, want %q", sources, want)

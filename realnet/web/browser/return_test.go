@@ -61,7 +61,7 @@ func TestReturnVisitTakesThreeRoundTrips(t *testing.T) {
 		p.is("requests.slice(0, 2).join() === 'early session,early socket' && !requests.includes('late socket') && !Start.early.session")
 		p.is("document.querySelectorAll('[integrity]:not([href*=parts])').length <= 7")
 		// An export of shared.js hides a global of the same name from all its modules. None uses the browser's confirm.
-		p.is("Object.keys(await import('/shared.js')).filter((name) => Object.hasOwn(window, name)).join() === 'confirm'")
+		p.is("Object.keys(await import('/lib/dom.js')).filter((name) => Object.hasOwn(window, name)).join() === 'confirm'")
 		check(t, p.window.navigate("about:blank"))
 	}
 }
