@@ -28,6 +28,7 @@ import { describeBeginning, describeRows } from './timeline_rows.js';
 import { View } from './view.js';
 
 const PAGE = 50;
+const PHONE_PAGE = 30; // fills a phone's screen, and arrives and is drawn sooner
 const BEFORE = 15; // of a page, so many messages stand before the one at which it opens
 const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
 const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
@@ -121,9 +122,10 @@ export class Timeline {
 
   /** @param {number} seq */
   async #fetchAround(seq) {
-    if (seq > this.#conversation.last - PAGE / 2) return this.#fetch({ latest: true, limit: PAGE });
+    const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;
+    if (seq > this.#conversation.last - limit / 2) return this.#fetch({ latest: true, limit });
     const [before, rest] = await Promise.all([
-      seq > this.#first() && this.#fetch({ before: seq, limit: BEFORE }), this.#fetch({ after: seq - 1, limit: PAGE - BEFORE })]);
+      seq > this.#first() && this.#fetch({ before: seq, limit: BEFORE }), this.#fetch({ after: seq - 1, limit: Math.max(limit - BEFORE, STEP) })]);
     return before && rest ? join(before, rest) : rest;
   }
 
