@@ -381,7 +381,7 @@ func (w *recordWriter) inv(l *line) {
 	w.all = append(w.all, operation{callDetails: w.plain, ID: l.ID, Dseq: l.Dseq, call: w.r.earlier(l.T), ret: forever,
 		device: int32(l.no[cDev]), key: nobody, op: opNo(l.Op), Takeover: l.Takeover, CloseOthers: l.CloseOthers, erase: l.Erase})
 	o := &w.all[len(w.all)-1]
-	o.posted = (o.op == opSend || o.op == opRoom && w.r.words.at(l.no[cKind]) == RoomSend) && strings.HasPrefix(o.deviceName(), TokenPrefix)
+	o.posted = (o.op == opSend || o.op == opRoom) && strings.HasPrefix(o.deviceName(), TokenPrefix)
 	switch o.op {
 	case opSignup, opLogin, opBlock, opUnblock:
 		o.user, o.key, o.body = l.no[cName], w.key(l.no[cName]), l.no[cTo]

@@ -11,6 +11,7 @@ import (
 // do. A webhook is a label: an account that never lives, and only stands as the author of messages.
 //
 // A post is an OpSend or a RoomSend whose Dev names a token, and whose Dseq stands for its idempotency key. A webhook's post names no room.
+// A bot's may also be another command of OpRoom, such as an edit.
 
 // TokenPrefix begins the name of a token. No device has such a name.
 const TokenPrefix = "token-"

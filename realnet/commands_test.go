@@ -302,6 +302,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.Send:
 			c.Placement, c.Files = chat.InConversation, ""
 			older = append(older, c)
+		case chat.Post:
+			c.Command, c.Evidence = "", ""
+			older = append(older, c)
 		case chat.SetNotify:
 			c.Settings.QuietDays = 0
 			older = append(older, c)

@@ -349,7 +349,7 @@ func sizeOf(m *replica.PeerMessage) int {
 	case m.Entries != nil:
 		n += sizeOfEntries(m.Entries.List)
 	case m.Relay != nil && m.Relay.Post != nil:
-		n += len(m.Relay.Post.To) + len(m.Relay.Post.Body)
+		n += len(m.Relay.Post.To) + len(m.Relay.Post.Body) + len(m.Relay.Post.Command)
 	case m.Relay != nil:
 		for i := range m.Relay.Messages {
 			n += m.Relay.Messages[i].Size()

@@ -163,7 +163,7 @@ func unmet(met map[string]int) []string {
 			wanted = append(wanted, eventName(kind))
 		}
 	}
-	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotLoggedIn,
+	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded, coverage.BotLoggedIn,
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked,
 		coverage.IdlestDeviceReplaced, coverage.GuestRemovedByInviter, coverage.LateImported, coverage.ImportAmended,
 		"repeated post answered as the first", coverage.RoomImported, coverage.GroupImported, coverage.DirectImported} {

@@ -270,6 +270,10 @@ func (g *generator) text(field string) string {
 	switch name := pick(g, teamNames...); {
 	case strings.HasSuffix(field, "Body"):
 		return fmt.Sprintf("%s <%d>", pick(g, "hi", "@"+name, "@"+name, "@channel"), g.at.Index+1)
+	case field == "Post.Command" && g.s.level >= Upkeep && g.draw(2) == 0:
+		return string(EncodeCommand(g.filled(pick[Command](g, Send{}, Send{}, ChangeRoom{}, Edit{}))))
+	case field == "Post.Command", field == "Post.Evidence":
+		return ""
 	case strings.HasSuffix(field, ".To"):
 		return g.in.Name
 	case strings.HasSuffix(field, ".Emoji"):

@@ -29,6 +29,10 @@ type Post struct {
 	// Since is a position at which no post had this key. If a later key is forgotten, it may have been this one, and the answer is E_RETRY.
 	// So no copy is stored twice, however late it comes.
 	Since uint64
+
+	// Command has the bytes of a bot's command, in the place of To and Body: see Carried. The first result is that command's own.
+	Command  string
+	Evidence string // the bytes of the leader's Evidence for it
 }
 
 // post is one that was stored.
@@ -40,16 +44,29 @@ type post struct {
 }
 
 func (c Post) info() Info {
-	return Info{Kind: 78, Name: "post", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
+	info := Info{Kind: 78, Name: "post", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body) + len(c.Command)}
+	if c.Command != "" || c.Evidence != "" {
+		info.Level = Upkeep
+	}
+	return info
 }
 
 func (c Post) appendTo(b []byte) []byte {
 	b = appendText(appendText(append(append(b, c.Hash[:]...), c.Key[:]...), c.To), c.Body)
-	return appendNumber(appendNumber(b, zigzag(c.Date)), c.Since)
+	if b = appendNumber(appendNumber(b, zigzag(c.Date)), c.Since); c.Command == "" && c.Evidence == "" {
+		return b
+	}
+	return appendText(appendText(appendLater(b, 1), c.Command), c.Evidence)
 }
 
 func (Post) decode(r *reader) Command {
-	return Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(), Date: unzigzag(r.number()), Since: r.number()}
+	c := Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(), Date: unzigzag(r.number()), Since: r.number()}
+	if r.later(1) != 0 {
+		if c.Command, c.Evidence = r.text(), r.text(); c.Command == "" && c.Evidence == "" {
+			r.fail(errCanonical)
+		}
+	}
+	return c
 }
 
 // Posted says whose token has this hash, and where its post with this key stands. The position is 0 if none is known.
@@ -78,6 +95,8 @@ func (c Post) apply(s *State, x execution) {
 		x.out.Result = Result{Code: Retry}
 	case answerable.suspended:
 		x.out.Result = Result{Code: Suspended}
+	case c.Command != "":
+		s.applyCarried(x, p, &c)
 	case s.settings.SendPerSec == 0:
 		s.sendPost(x, p, &c)
 	default:
@@ -110,9 +129,14 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 	if out.Result.Code != OK {
 		return
 	}
-	noteReferences(x.at, out)
+	s.keepPost(x, p, c)
 	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members, Seq: out.Result.Seq}
-	p.posts, p.lastDate = append(p.posts, post{x.at.Index, out.Result.Conversation, out.Result.Seq, c.Key}), c.Date
+}
+
+// keepPost finishes a post that has succeeded, and remembers its key. One that is about no message gets the number 1.
+func (s *State) keepPost(x execution, p *program, c *Post) {
+	noteReferences(x.at, x.out)
+	p.posts, p.lastDate = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key}), c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
 	s.forgetPosts(p, max(len(p.posts)-KeptPosts, 0))
 }

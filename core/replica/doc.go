@@ -141,10 +141,11 @@
 //
 //   - relay.go: commands that come from no device go to the leader until they are applied.
 //   - hooks.go, import.go: the posts of programs, and the messages of an import.
+//   - bot_commands.go: posts that carry a command.
 //
 // State: relays.
 //
-// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating.
+// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating, entryOf.
 //
-// Uses: comparing, date, door, raft, resigning, role, room, store.
+// Uses: comparing, date, door, raft, resigning, role, room, store, turns.
 package replica

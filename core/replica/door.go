@@ -43,6 +43,8 @@ type waiting struct {
 	evidence chat.Evidence
 	guesses  []guesser // whom it costs a guess if its password is wrong
 	lookup   lookup    // what is still to be read for the evidence
+
+	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
 }
 
 func (w *waiting) ask() ask { return ask{w.call.Device, w.call.DSeq, w.finger} }
@@ -247,6 +249,10 @@ func (m *Machine) entries(batch []waiting) [][]byte {
 	data, block := make([][]byte, len(batch)), make([]byte, 0, size)
 	for i := range batch {
 		w := &batch[i]
+		if w.post != nil {
+			data[i] = m.relays.entryOf(m, w)
+			continue
+		}
 		m.command = chat.AppendCommand(m.command[:0], w.call.Command)
 		e := entry{level: m.chat.Level(), date: m.date, numbered: true, request: m.request(w), command: m.command}
 		if e.level >= chat.Administrators { // below, there are no invites, and some replica could not read one

@@ -74,7 +74,7 @@ func (e edits) after(pos Pos) bool {
 // the page again after each edit would never end while somebody keeps editing.
 func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	q, t := f.call.Query.(History), r.Thread
-	uid, access := m.chat.Access(chat.DeviceID(f.call.Device))
+	uid, access := m.access(f.call)
 	in, code := m.chat.Find(uid, chat.Where{ID: t.Conversation})
 	switch {
 	case access != chat.OK, code != chat.OK, in.First != max(t.First, 1):

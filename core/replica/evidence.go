@@ -44,6 +44,9 @@ func (m *Machine) lookupFor(c *Call) lookup {
 		return lookup{}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
+	if c.Bot {
+		uid, _ = m.access(c)
+	}
 	id := m.chat.Locate(uid, info.In, info.Seq)
 	if id == 0 {
 		return lookup{}

@@ -236,7 +236,7 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 		f.overtaken(m, 0)
 		return
 	}
-	uid, access := m.chat.Access(chat.DeviceID(f.call.Device))
+	uid, access := m.access(f.call)
 	if in, code := m.chat.Find(uid, chat.Where{ID: id}); len(f.activities) > 0 && (access != chat.OK || code != chat.OK || in.First > max(t.First, 1)) {
 		f.overtaken(m, 0) // activities are as they are now, so the right to read must still hold
 		return

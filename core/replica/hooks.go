@@ -39,6 +39,8 @@ type Post struct {
 	Body string
 
 	CheckOnly bool // nothing is sent: the answer only says whether the token is known
+
+	Command chat.Command // of a bot, in the place of To and Body: see chat.Post.Carried. It is never cut
 }
 
 func (Post) fromShell()                           {}
@@ -57,21 +59,33 @@ func (q Post) answer(m *Machine, a asking) {
 	if !m.relays.takesRelay(m, a) {
 		return
 	}
-	set := m.chat.Settings()
-	if set.SendPerSec != 0 {
-		if after := m.door.spend(m.now, usage{known.UID, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst); after > 0 {
-			m.refuseFor(a.call, Rate, after, a.out)
-			return
-		}
+	if q.Command != nil {
+		m.relays.addCommand(m, a, q, known.UID)
+		return
 	}
+	if after := ratePost(m, known.UID); after > 0 {
+		m.refuseFor(a.call, Rate, after, a.out)
+		return
+	}
+	set := m.chat.Settings()
 	m.relays.add(m, a.call, Relay{Post: &chat.Post{
 		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody), Date: a.call.Date, Since: uint64(m.applied),
 	}})
 }
 
+// ratePost says how long a program must wait for send-rate at this replica; 0 lets it pass.
+func ratePost(m *Machine, program chat.UID) time.Duration {
+	set := m.chat.Settings()
+	if set.SendPerSec == 0 {
+		return 0
+	}
+	return m.door.spend(m.now, usage{program, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
+}
+
 // postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post: another with its key
 // may have another text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
+	c.Evidence = "" // as those who wait have it
 	result := m.outcome.Result
 	_, stored := m.chat.Posted(c.Hash, c.Key)
 	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
@@ -80,6 +94,8 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 			return r, false
 		case result.Code == chat.Retry:
 			return Reply{Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, true
+		case c.Command != "":
+			return postReply(m, result, stored, stored != uint64(m.applied) || *w.Post != *c), true
 		}
 		overtaken := w.Post.Body != c.Body && m.knowsUpkeep() // by another text with its key
 		return postReply(m, result, stored, m.outcome.Message == nil || overtaken), true

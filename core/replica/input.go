@@ -183,6 +183,9 @@ type Call struct {
 
 	Way     chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see proof.go
 	Passkey string   // with chat.ByPasskey: the id of the credential that the proof names
+
+	// Bot says that there is no device, and that Token is the hash of a bot's token. Only the shell sets it, for the queries of forBots.
+	Bot bool
 }
 
 // Code is why a server did not admit a call. Packages session and chat have further codes.

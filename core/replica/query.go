@@ -52,6 +52,23 @@ func forPerson(q Query) bool {
 	return false
 }
 
+// forBots says that a bot may ask a query with its token alone.
+func forBots(q Query) bool {
+	switch q.(type) {
+	case History, ListConversations, ListRooms, ListMembers, ListPeople:
+		return true
+	}
+	return forPerson(q)
+}
+
+// access returns the account as which a call may read.
+func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
+	if c.Bot {
+		return m.chat.BotOf(chat.InviteHash(c.Token))
+	}
+	return m.chat.Access(chat.DeviceID(c.Device))
+}
+
 // asking is what a query is answered with.
 type asking struct {
 	call  *Call
@@ -66,12 +83,12 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		c.Query.answer(m, asking{call: c, fetch: f, out: out})
 		return
 	}
-	if m.sessions.Authenticate(c.Device, c.Token) != session.Known {
+	if m.sessions.Authenticate(c.Device, c.Token) != session.Known && !(c.Bot && forBots(c.Query)) {
 		m.refuse(c, string(session.NoSession), out)
 		return
 	}
 	_, history := c.Query.(History) // in old input logs "#ops" is an unknown account
-	switch uid, code := m.chat.Access(chat.DeviceID(c.Device)); {
+	switch uid, code := m.access(c); {
 	case code != chat.OK:
 		m.rejectQuery(c, code, out)
 	case c.Query.level() > m.chat.Level() && (m.modern() || !history):

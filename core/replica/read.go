@@ -44,6 +44,10 @@ func (m *Machine) query(now time.Duration, c *Call, out *Output) {
 		m.redirect(c, out)
 		return
 	}
+	if post, ok := c.Query.(Post); ok && post.needsNoRead(m) {
+		post.answer(m, asking{call: c, out: out})
+		return
+	}
 	if _, typing := c.Query.(Typing); typing { // it needs no read index
 		stale := *c
 		stale.Stale, c = true, &stale

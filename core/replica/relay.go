@@ -119,12 +119,16 @@ func (rs *relays) tend(m *Machine, out *Output) {
 			due, w.sendAt = append(due, w.Relay), m.now+forwardEvery
 		}
 	}
+	inLine := len(m.door.batch)
 	for i := range due { // proposing may apply entries, which changes the list of those that wait
 		if m.leads() {
 			rs.propose(m, &due[i], out)
 		} else if m.role.Leader != 0 {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Relay: &due[i]})
 		}
+	}
+	if len(m.door.batch) > inLine { // commands of bots have come after this Step's proposal
+		m.propose(m.now, out)
 	}
 }
 
@@ -133,6 +137,10 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	if r.Post == nil && len(r.Messages) == 0 || !m.decides() || m.room.short || len(rs.proposed) >= maxRelays ||
 		slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.name == r.name() }) {
+		return
+	}
+	if r.Post != nil && r.Post.Command != "" {
+		rs.admitCommand(m, r.Post)
 		return
 	}
 	var data [][]byte

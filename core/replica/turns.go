@@ -239,6 +239,11 @@ func (m *Machine) who(c *Call) who {
 			return who{uid: uid}
 		}
 	}
+	if c.Bot && !m.unfit() {
+		if uid, code := m.access(c); code == chat.OK {
+			return who{uid: uid}
+		}
+	}
 	return who{origin: c.Origin}
 }
 

@@ -14,7 +14,9 @@ import (
 // Post returns the call of a post, with the token for its device and the key for its number. To must be empty if the token is a webhook's.
 func Post(q replica.Post) lin.Event {
 	e := send(chat.Send{To: q.To, Body: q.Body})
-	if q.To == "" {
+	if q.Command != nil {
+		e = Command(q.Command)
+	} else if q.To == "" {
 		e.Op, e.Kind = lin.OpRoom, lin.RoomSend
 	}
 	key := binary.BigEndian.Uint64(q.Key[:8])*0x9e3779b97f4a7c15 + binary.BigEndian.Uint64(q.Key[8:])*0xc2b2ae3d27d4eb4f

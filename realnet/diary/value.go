@@ -60,6 +60,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Message]():              {9, 9, 11, 11},
 	reflect.TypeFor[chat.Send]():                 {4, 4, 4, 4},
 	reflect.TypeFor[chat.CleanRooms]():           {2, 2, 2, 2, 2},
+	reflect.TypeFor[chat.Post]():                 {6, 6, 6, 6, 6},
+	reflect.TypeFor[replica.Post]():              {5, 5, 5, 5, 5},
 	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7},
 	reflect.TypeFor[chat.Person]():               {10, 10, 10, 10, 10},
 	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12},

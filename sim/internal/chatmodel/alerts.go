@@ -117,6 +117,9 @@ func (m *Model) alertsAfter(cmd chat.Command) {
 			return alert.Conversation == r.Conversation && alert.root() == root && alert.Seq <= upTo
 		}
 	}
+	if post, ok := cmd.(chat.Post); ok && by != nil { // a repeat has no caller
+		cmd = Carried(post)
+	}
 	switch c := cmd.(type) {
 	case chat.MarkThread:
 		m.endAlerts(by, coverage.AlertRead, inThread(c.Root, c.Seq))

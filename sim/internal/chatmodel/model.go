@@ -338,7 +338,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.SetBotToken:
 		return m.setBotToken(by, c)
 	case chat.Post:
-		return m.storePost(e, c, got.Result)
+		return m.storePost(e, c, got)
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
 		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport:
 		return m.importCommand(e, c, got)

@@ -23,6 +23,7 @@ type Program struct {
 	token    past[chat.InviteHash] // zero: it has none
 	lastDate past[int64]
 	posts    map[chat.PostKey]*Message // looked up only
+	commands map[chat.PostKey]uint64   // the entries of the posts with a command; looked up only
 }
 
 const hookNotice = "added the webhook "
@@ -223,12 +224,15 @@ func (m *Model) setPassword(by *Account, name string) chat.Result {
 }
 
 // storePost stores only the first post with a key. The maker of a webhook answers for it, also with a daily limit for all of them.
-func (m *Model) storePost(e *Entry, c chat.Post, got chat.Result) chat.Result {
+func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
 	m.want.checker, m.at.Date = ofPrograms, c.Date
 	p := m.Holder(c.Hash, Now)
 	if p == nil {
 		m.observer.Met(coverage.PostRefusedInLog)
 		return refusal(chat.NoSuchHook)
+	}
+	if c.Command != "" {
+		return m.runCarried(e, p, c, outcome)
 	}
 	if msg := p.Posted(c.Key); msg != nil {
 		return m.PostResult(msg)
@@ -242,7 +246,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, got chat.Result) chat.Result {
 		r = m.spend(spent, int64(len(c.Body))+perMessage, c, func() chat.Result { return m.sendPost(e, p, c) })
 	}
 	if m.metIf(r.Code != chat.OK, coverage.PostRefusedInLog); r.Code != chat.OK {
-		r.UID = when(got.UID != 0, p.Account.UID) // a refusal need not name the program
+		r.UID = when(outcome.Result.UID != 0, p.Account.UID) // a refusal need not name the program
 		return r
 	}
 	m.observer.Met(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))

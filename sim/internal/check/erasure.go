@@ -119,7 +119,7 @@ func textOf(cmd chat.Command) string {
 	case chat.Edit:
 		return c.Body
 	case chat.Post:
-		return c.Body
+		return c.Body + textOf(c.Carried())
 	case chat.ImportMessage:
 		return c.Body
 	}

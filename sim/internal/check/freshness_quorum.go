@@ -3,6 +3,7 @@ package check
 import (
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -142,11 +143,25 @@ func (k *Checks) readAnswered(a Answer) {
 			return
 		}
 	}
+	if q, ok := c.Query.(replica.Post); ok && q.Command != nil && k.appliesPost(s, q) {
+		return // like a device's command, it rests on its entry
+	}
 	k.quorumBehind(s, "a read", c.came)
 	_, post := c.Query.(replica.Post)
 	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored { // that has the position of its message
 		k.fail(ofFreshness, "n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s", s.ID, r.Pos.Index, c.committed, c)
 	}
+}
+
+// appliesPost says that a server's present step has applied a post with that token and key.
+func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
+	for at := k.facts[s.ID].applied + 1; at <= s.Status.Applied; at++ {
+		cmd, _ := k.Ledger.Model.Decided(uint64(at))
+		if c, ok := cmd.(chat.Post); ok && c.Hash == q.Hash && c.Key == q.Key {
+			return true
+		}
+	}
+	return false
 }
 
 // quorumBehind demands that a server may answer what was asked at a time.

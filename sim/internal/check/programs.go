@@ -62,6 +62,10 @@ func (k *Checks) programApplied(a Applied) {
 			}
 		}
 	case chat.Post:
+		if c.Command != "" {
+			k.carriedApplied(a, c)
+			return
+		}
 		if l.Model.MessageOf(uint64(a.Entry.Index)) == nil {
 			return
 		}
@@ -95,6 +99,8 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	case r.Result.Code == chat.NoSuchHook && m.Holder(q.Hash, pos) == nil:
 		k.found.Mark(postRevoked, a.Server.Name)
 		return ""
+	case q.Command != nil:
+		return k.wrongCarriedAnswer(q, a)
 	case r.Class == session.Rejected:
 		cmd, decided := m.Decided(pos)
 		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isCutFrom(c.Body, q.Body) || decided != r.Result {
@@ -123,6 +129,47 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		if c, _ := cmd.(chat.Post); !isCutFrom(c.Body, q.Body) {
 			return "calls a post new that is stored with another text"
 		}
+	}
+	k.markOn(r.Replayed, postReplayed, a.Server.Name)
+	return ""
+}
+
+func carries(c chat.Post, q replica.Post) bool {
+	return c.Hash == q.Hash && c.Key == q.Key && chatmodel.Carried(c) == q.Command
+}
+
+// carriedApplied tells the judge of a bot's command that has taken effect.
+func (k *Checks) carriedApplied(a Applied, c chat.Post) {
+	at := uint64(a.Entry.Index)
+	bot := k.Ledger.Model.Holder(c.Hash, at)
+	if bot.Commanded(c.Key) != at {
+		return
+	}
+	if !slices.ContainsFunc(k.posts, func(q replica.Post) bool { return carries(c, q) }) {
+		k.fail(ofPrograms, "a command takes effect that nobody has sent with its token and key\nit is entry %d", at)
+	}
+	binary.BigEndian.PutUint64(c.Key[8:], uint64(bot.Account.UID))
+	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.Carried(c)})
+	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+}
+
+// wrongCarriedAnswer is wrongPostAnswer for a post with a command.
+func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
+	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
+	cmd, decided := m.Decided(pos)
+	c, _ := cmd.(chat.Post)
+	bot, held := m.Holder(c.Hash, pos), false
+	for at := a.Call.applied; at <= a.Server.Status.Applied; at++ {
+		held = held || m.Holder(q.Hash, uint64(at)) == bot
+	}
+	switch {
+	case !r.Replayed && (!carries(c, q) || decided != r.Result || r.Pos.Index <= a.Call.applied):
+		return "answers a bot's command with another result than its entry has"
+	case r.Class == session.Rejected:
+	case bot == nil || !held || bot.Commanded(q.Key) != pos:
+		return "acknowledges a bot's command that has not taken effect there"
+	case r.Result != decided && r.Result != m.RepeatedResult(bot, q.Key):
+		return "acknowledges a bot's command with the place of another message"
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
 	return ""

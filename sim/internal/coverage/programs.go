@@ -29,6 +29,7 @@ const (
 	BotLoggedIn      plan.Mark = "bot logs in"
 	HookPosted       plan.Mark = "post of a webhook stored"
 	BotPosted        plan.Mark = "post of a bot stored"
+	BotCommanded     plan.Mark = "command of a bot without a device"
 	PostRefusedInLog plan.Mark = "post refused by its entry"
 
 	RoomHandedOver      plan.Mark = "room handed over at a departure"
@@ -39,6 +40,6 @@ const (
 var programMarks = []plan.Mark{
 	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported, RoomImported, GroupImported,
 	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated, HookRevoked, HookListed,
-	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
+	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, BotCommanded, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
 	LateImported, ImportAmended, UpdateOutdated,
 }

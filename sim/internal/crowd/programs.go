@@ -70,8 +70,22 @@ func (c *crowd) useBot(name string) {
 	if c.commit(); c.device(bot) != nil {
 		c.do(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
 		c.move(bot)
+		c.commit()
+		c.commandByToken(bot)
 	}
 	c.postTwice(c.recentToken())
 	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"), Hash: pick(c, c.newToken(), c.recentToken())})
 	c.postTwice(c.recentToken())
+}
+
+// commandByToken has a bot give commands without its device. They draw from few keys, so some are repeats.
+func (c *crowd) commandByToken(bot string) {
+	for i := 0; i < 4 && c.device(bot) != nil; i++ {
+		v := c.conversation(bot, c.oneIn(8))
+		in, own := c.where(bot, v), c.ownNumber(bot, v)
+		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
+			c.attachment(bot, v, c.number(bot, v)), chat.ChangeRoom{Op: pick(c, chat.JoinRoom, chat.LeaveRoom), Room: in})
+		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)), Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd}})
+		c.commit()
+	}
 }

@@ -224,6 +224,9 @@ func programCommand(cmd chat.Command) string {
 	case chat.SetBotToken:
 		return fmt.Sprintf("give the bot %q %s", c.Name, either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %x", c.Hash[:2])))
 	case chat.Post:
+		if cmd, err := chat.DecodeCommand([]byte(c.Command)); err == nil {
+			return fmt.Sprintf("%s, with token %x and key %x", Command(cmd), c.Hash[:2], c.Key[:2])
+		}
 		return fmt.Sprintf("post %q to %q, with token %x and key %x", c.Body, c.To, c.Hash[:2], c.Key[:2])
 	}
 	return ""
@@ -328,6 +331,9 @@ func Query(q replica.Query) string {
 	case replica.ListHooks:
 		return "list the webhooks of " + either(q.Room == chat.Where{}, "all rooms", where(q.Room))
 	case replica.Post:
+		if q.Command != nil {
+			return Command(chat.Post{Hash: q.Hash, Key: q.Key, Command: string(chat.EncodeCommand(q.Command))})
+		}
 		return Command(chat.Post{Hash: q.Hash, Key: q.Key, To: q.To, Body: q.Body})
 	case replica.ImportMessages:
 		return "an operator: import " + Count(len(q.List), "message")

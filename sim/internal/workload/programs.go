@@ -122,6 +122,9 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(5) == 0 && c.PostAgain(r) {
 		return
 	}
+	if c.World.Checks.Level() >= chat.Upkeep && r.UpTo(2) == 0 {
+		commandByToken(c, r, op)
+	}
 	for i := range r.LogUpTo(3) {
 		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))], To: pick(r, someConversation(c, r, false).Name, world.AccountName(op.To)),
 			Body: fmt.Sprintf("p%d.%d.%d;", c.Number, op.ID, i) + pick(r, "", "", " @"+world.AccountName(op.To), " @here")}
@@ -129,5 +132,30 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 			q.Body = pick(r, "", "\x00")
 		}
 		c.Post(r, q, i > 0 || r.UpTo(3) > 0)
+	}
+}
+
+// commandByToken has each bot give commands without a device, at the message where people meet.
+func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
+	v, seq := meetingPlace(c, r)
+	in := chat.Where{ID: v.ID}
+	if name := world.AccountName(firstBot); model(c).Named(name, chatmodel.Now) == nil {
+		askServer(c.World, r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+	}
+	for _, bot := range model(c).Accounts() {
+		token := model(c).TokenOf(bot)
+		if !bot.Lives() || token == (chat.InviteHash{}) || v.IsDirect() {
+			continue
+		}
+		if v.Member(bot, chatmodel.Now) == nil {
+			c.Post(r, replica.Post{Hash: token, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: in}}, true)
+		}
+		for i := range 3 {
+			body, recent := fmt.Sprintf("p%d.%d.%d.%d;", c.Number, op.ID, bot.UID, i), v.Last()+uint64(r.UpTo(2))
+			c.Post(r, replica.Post{Hash: token, Command: pick[chat.Command](r,
+				chat.Send{To: v.Name, Body: body}, chat.Send{To: v.Name, Body: body, ReplyTo: seq, Placement: chat.InThread},
+				chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0},
+				chat.Edit{In: in, Seq: recent, Body: "e" + body}, chat.Unsend{In: in, Seq: recent})}, true)
+		}
 	}
 }

@@ -23,7 +23,7 @@ func PostMarks() []plan.Mark { return []plan.Mark{postMoved, postDouble} }
 
 // AimAtPosts has leaders die or be cut off just when a post is committed, and before all servers know that.
 func AimAtPosts(p *plan.Plan, r *plan.Roll) {
-	aimAtLeader(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted)
+	aimAtLeader(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
 // aimAtLeader adds faults that wait for marks. These take many commits in a row, so half of the plans lose most other faults.
@@ -51,7 +51,10 @@ func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 
 // Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is another post.
 func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
-	if binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next())); hasKey {
+	if binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next())); q.Command != nil {
+		q.Key[4] ^= 0x5a // the Web API shares no key with webhooks
+	}
+	if hasKey {
 		c.World.posts = append(c.World.posts, q)
 	}
 	c.post(r, q, hasKey)
