@@ -54,6 +54,7 @@ const (
 var rooms = []room{
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
+	{name: "internal/slackid"},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
 	{name: "internal/proctest", ours: "internal/tier"},
@@ -158,7 +159,7 @@ var rooms = []room{
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "internal/onetime internal/openid realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json golang.org/x/text google.golang.org/grpc/mem google.golang.org/protobuf",
+	{name: "realnet/web", ours: "internal/onetime internal/openid internal/slackid realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json golang.org/x/text google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
@@ -176,7 +177,7 @@ var rooms = []room{
 	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "core/row " + goCmp},
-	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
+	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
 	{name: "cmd/internal/slacktest"},

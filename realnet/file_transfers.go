@@ -211,7 +211,7 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 	until, lastBusy := s.now()+within, s.now()
 	for {
 		asked := s.now()
-		r, ok := s.askFor(ctx, replica.Call{Device: c.Device, Token: c.Token, Query: q})
+		r, ok := s.askFor(ctx, replica.Call{Device: c.Device, Token: c.Token, Bot: c.Bot, Query: q})
 		if !ok {
 			return r, f.interrupted()
 		}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"sync/atomic"
-	"time"
 
 	"parley/core/replica"
 	"parley/core/session"
@@ -52,13 +51,7 @@ func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replic
 		if !ok {
 			return replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 		}
-		switch replica.Code(r.Code) {
-		case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:
-		default:
-			return r
-		}
-		pause := max(time.Duration(r.AfterMs)*time.Millisecond, asked+askAgain-s.now())
-		if end, bounded := ctx.Deadline(); bounded && time.Until(end) < pause || !rest(ctx, pause) {
+		if !s.awaitRepeat(ctx, &r, asked) {
 			return r
 		}
 	}

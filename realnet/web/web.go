@@ -208,6 +208,7 @@ type handler struct {
 	address   string // at which browsers reach this server alone; empty: there is none
 	cookieKey []byte // seals the cookie of Site.ownName
 	tickets   ticketKeys
+	bots      *botAPI
 
 	// Each has room for one, so that this work takes one processor at most, and the memory of one request.
 	matching   chan struct{} // for the matches of a search
@@ -244,6 +245,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("POST "+hooksPath+"{token...}", h.hook)
 	h.routes.HandleFunc("GET "+hooksPath, explainHook)
 	h.routes.HandleFunc("POST "+openid.LogoutPath, h.providerLogout)
+	h.bots = newBotAPI(h)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, g.Keys().Invitation(nil))
 	})
@@ -266,6 +268,10 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.routes.ServeHTTP(w, r)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)
+	case callsMethod(r):
+		h.bots.serveMethod(w, r)
+	case uploadsWithTicket(r):
+		h.bots.upload(w, r)
 	case h.atOwnName(r) && !isAPI(r): // a page here would have an outbox of its own
 		http.Redirect(w, r, h.cfg.URL+r.URL.EscapedPath(), http.StatusTemporaryRedirect)
 	default:

@@ -2,8 +2,6 @@ package slackexport
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/base32"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,13 +12,14 @@ import (
 
 	"parley/cmd/internal/safename"
 	"parley/core/chat"
+	"parley/internal/slackid"
 	"parley/realnet/slack"
 )
 
 // names has the ids of an export, and the names of its folders and users.
 type names struct {
 	from    *Source
-	cluster string // the part of each id that tells clusters apart
+	cluster slackid.Cluster
 
 	named   map[chat.UID]bool // the accounts that users.json must have
 	folders map[chat.ConversationID]string
@@ -30,8 +29,7 @@ type names struct {
 }
 
 func newNames(from *Source) *names {
-	sum := sha256.Sum256([]byte("parley export " + from.Cluster))
-	n := &names{from: from, cluster: base32.StdEncoding.EncodeToString(sum[:])[:10], named: map[chat.UID]bool{},
+	n := &names{from: from, cluster: slackid.Of(from.Cluster), named: map[chat.UID]bool{},
 		folders: map[chat.ConversationID]string{}, userIDs: map[string]string{}, roomIDs: map[string]string{}, mentioned: map[string]string{}}
 	for _, uid := range from.Living {
 		id, name := n.user(uid), from.Account(uid).Name
@@ -49,7 +47,7 @@ func newNames(from *Source) *names {
 
 // id has capital letters and digits, as Slack's have.
 func (n *names) id(kind byte, number uint64) string {
-	return string(kind) + n.cluster + strings.ToUpper(strconv.FormatUint(number, 36))
+	return n.cluster.ID(kind, number)
 }
 
 // user gives an account's id, and has the account listed.

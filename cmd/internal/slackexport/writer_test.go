@@ -66,7 +66,7 @@ func write(t *testing.T, from Source) (map[string]string, Summary) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entries, short := map[string]string{}, strings.NewReplacer(newNames(&from).cluster, "_")
+	entries, short := map[string]string{}, strings.NewReplacer(string(newNames(&from).cluster), "_")
 	for _, f := range r.File {
 		content, err := f.Open()
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 type Caller struct {
 	Device session.DeviceID
 	Token  session.Token
+	Bot    bool // as in replica.Call
 }
 
 // Upload is a file that a client offers.

@@ -1,0 +1,146 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"parley/realnet/slack"
+)
+
+// apiArguments are those of a call as a form has them: a list or an object is its JSON.
+type apiArguments map[string]string
+
+const (
+	maxArguments = 100
+	maxNesting   = 64
+)
+
+// readArguments reads a query string, and a body with a JSON object or a form. As for a webhook, the body decides which it is.
+func readArguments(query, contentType string, body []byte) (apiArguments, error) {
+	args := apiArguments{}
+	if query != "" {
+		args.addForm(formValues("", []byte(query)))
+		delete(args, "token") // URLs end up in logs
+	}
+	if text := bytes.TrimSpace(toUTF8(contentType, body)); bytes.HasPrefix(text, []byte("{")) {
+		if err := args.addJSON(text); err != nil {
+			return nil, err
+		}
+	} else if form := formValues(contentType, withoutByteOrderMark(body)); len(text) == 0 || len(form) > 0 && bytes.Contains(text, []byte("=")) {
+		args.addForm(form)
+	} else if strings.Contains(contentType, "json") {
+		return nil, refusedAs("json_not_object", "")
+	} else {
+		return nil, refusedAs("invalid_form_data", "the body is neither a JSON object nor a form")
+	}
+	if len(args) > maxArguments {
+		return nil, refusedAs("invalid_arguments", fmt.Sprintf("a call has at most %d arguments", maxArguments))
+	}
+	return args, nil
+}
+
+func (args apiArguments) addForm(form url.Values) {
+	for name := range form {
+		args[name] = form.Get(name)
+	}
+}
+
+func (args apiArguments) addJSON(text []byte) error {
+	if nestsTooDeeply(text) {
+		return refusedAs("invalid_json", fmt.Sprintf("it is nested more than %d deep", maxNesting))
+	}
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(text, &fields); err != nil && json.Unmarshal(escapeControls(text), &fields) != nil {
+		return refusedAs("invalid_json", err.Error())
+	}
+	for name, raw := range fields {
+		var value slack.String
+		if _ = value.UnmarshalJSON(raw); raw[0] == '[' || raw[0] == '{' { // it takes all valid JSON
+			value = slack.String(raw)
+		}
+		args[name] = string(value)
+	}
+	return nil
+}
+
+func nestsTooDeeply(text []byte) bool {
+	depth, inString := 0, false
+	for i := 0; i < len(text) && depth <= maxNesting; i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return depth > maxNesting
+}
+
+// botToken prefers the header to the body. Some programs insist on one of Slack's prefixes.
+func botToken(r *http.Request, inBody string) string {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		token = ""
+	}
+	token = strings.Trim(cmp.Or(token, inBody), "\ufeff \t\r\n")
+	return strings.TrimPrefix(strings.TrimPrefix(token, "xoxb-"), "xapp-")
+}
+
+func (args apiArguments) flag(name string) bool {
+	on, _ := strconv.ParseBool(args[name])
+	return on
+}
+
+// content returns what a message says. textName is the argument that has its text.
+func (args apiArguments) content(textName string) (slack.Content, error) {
+	for _, name := range []string{"blocks", "attachments"} {
+		if list := []byte(strings.TrimSpace(args[name])); len(list) > 0 && (list[0] != '[' && list[0] != 'n' || nestsTooDeeply(list) || !json.Valid(list)) {
+			return slack.Content{}, refusedAs("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
+		}
+	}
+	content := slack.Content{Body: slack.String(args[textName]), Blocks: []byte(args["blocks"]), Attachments: []byte(args["attachments"])}
+	if markdown := args["markdown_text"]; markdown != "" {
+		content.Blocks, _ = json.Marshal([]object{{"type": "markdown", "text": markdown}}) // texts cannot fail
+	}
+	return content, nil
+}
+
+// apiPage is the part of a list that a call asks for.
+type apiPage struct {
+	list  string // a cursor is good only for the list that has given it
+	after string // empty: from the beginning
+	limit int
+}
+
+func (args apiArguments) page(list string, usualLimit int) (apiPage, error) {
+	limit, err := strconv.ParseUint(cmp.Or(args["limit"], "0"), 10, 31)
+	if err != nil {
+		return apiPage{}, refusedAs("invalid_limit", "")
+	}
+	cursor, err := base64.RawURLEncoding.DecodeString(args["cursor"])
+	after, ok := strings.CutPrefix(string(cursor), list+":")
+	if args["cursor"] != "" && (err != nil || !ok || after == "" || len(after) > maxNameBytes) {
+		return apiPage{}, errBadCursor
+	}
+	return apiPage{list, after, min(cmp.Or(int(limit), usualLimit), 1000)}, nil
+}
+
+// answer has the items under a name. The next page begins after next, unless that is empty.
+func (p apiPage) answer(name string, items any, next string) object {
+	if next != "" {
+		next = base64.RawURLEncoding.EncodeToString([]byte(p.list + ":" + next))
+	}
+	return object{name: items, "has_more": next != "", "response_metadata": object{"next_cursor": next}}
+}

@@ -1,0 +1,85 @@
+package web
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// apiError is the only type of error that a method returns. A final one has the status 200, because Slack's client for Node repeats
+// any other for half an hour.
+type apiError struct {
+	status  int
+	word    string // Slack's
+	detail  string
+	afterMs int64
+}
+
+func (e *apiError) Error() string { return e.word }
+
+func refusedAs(word, detail string) error {
+	return &apiError{status: http.StatusOK, word: word, detail: detail}
+}
+
+func isFinal(err error) bool {
+	e, ok := errors.AsType[*apiError](err)
+	return ok && e.status == http.StatusOK
+}
+
+func hasWord(err error, word string) bool { return err != nil && err.Error() == word }
+
+// reword is for a method in which Slack has another word for a refusal.
+func reword(err error, usual, word string) error {
+	if e, ok := errors.AsType[*apiError](err); ok && e.word == usual {
+		return refusedAs(word, e.detail)
+	}
+	return err
+}
+
+var (
+	errNoChannel = refusedAs("channel_not_found", "")
+	errNoMessage = refusedAs("message_not_found", "")
+	errNoUser    = refusedAs("user_not_found", "")
+	errArchived  = refusedAs("is_archived", "")
+	errBadCursor = refusedAs("invalid_cursor", "")
+)
+
+var slackWords = map[chat.Code]string{
+	chat.Suspended:        "account_inactive",
+	chat.NoSuchRoom:       "channel_not_found",
+	chat.NoSuchUser:       "channel_not_found",
+	chat.Recreated:        "channel_not_found",
+	chat.NotMember:        "not_in_channel",
+	chat.NoSuchMessage:    "message_not_found",
+	chat.Unsent:           "message_not_found",
+	chat.Empty:            "no_text",
+	chat.TooLarge:         "msg_too_long",
+	chat.TooLate:          "edit_window_closed",
+	chat.BadEmoji:         "invalid_name",
+	chat.TooManyReactions: "too_many_emoji",
+	chat.RoomFull:         "too_many_members",
+	chat.DailyLimit:       "message_limit_exceeded",
+	chat.QueueFull:        "message_limit_exceeded",
+	chat.NoSuchFile:       "file_not_found",
+	chat.Quota:            "storage_limit_reached",
+}
+
+// errorOfReply translates what the cluster has answered. The detail has Parley's own code.
+func errorOfReply(r replica.Reply) error {
+	switch replica.Code(r.Code) {
+	case "":
+		return nil
+	case replica.Code(chat.NoSuchHook), replica.BadPassword:
+		return refusedAs("invalid_auth", "no bot has this token; parley bot token NAME makes a new one")
+	case replica.OlderServer:
+		return refusedAs("access_denied", r.Code+": the Web API needs feature level 8; an operator runs parleyd upgrade")
+	case replica.Rate, replica.Guesses:
+		return &apiError{http.StatusTooManyRequests, "ratelimited", cmp.Or(r.Why, describePassing(r)), r.AfterMs}
+	case replica.Unavailable, replica.NotLeader, replica.Busy, replica.NoSpace, replica.Differ:
+		return &apiError{http.StatusServiceUnavailable, "service_unavailable", describePassing(r), r.AfterMs}
+	}
+	return refusedAs(cmp.Or(slackWords[chat.Code(r.Code)], "restricted_action"), describePassing(r))
+}

@@ -1,0 +1,122 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/coder/websocket"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// apiSocket is a program's end of Socket Mode.
+type apiSocket struct{ testSocket }
+
+func (b apiBot) connect() apiSocket {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.t.Context(), 2*realnettest.Patience)
+	b.t.Cleanup(cancel)
+	ws, _, err := websocket.Dial(ctx, b.ok("apps.connections.open").get("url"), &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {"https://other.example"}}})
+	check(b.t, err)
+	b.t.Cleanup(func() { _ = ws.CloseNow() })
+	s := apiSocket{testSocket{ws, b.t, ctx}}
+	s.next().has("type", "hello")
+	return s
+}
+
+func (s apiSocket) next() apiJSON {
+	s.t.Helper()
+	_, text, err := s.Read(s.ctx)
+	check(s.t, err)
+	return parseAPIJSON(s.t, string(text))
+}
+
+func (s apiSocket) ack(envelope apiJSON) apiJSON {
+	check(s.t, s.Write(s.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelope.get("envelope_id"))))
+	return envelope
+}
+
+const eventText, eventID = "payload.event.text", "payload.event_id"
+
+// A socket brings messages and mentions, but not the bot's own, and ends with its token.
+func TestSocketModeEvents(t *testing.T) {
+	room, b := botInOps(t, 1)
+	me, own := b.ok("auth.test").get("user_id"), b.ok("chat.postMessage", "channel", "ops", "text", "@echo")
+	room.do(chat.Send{To: "#ops", Body: "@echo 1<2", ReplyTo: 3, Placement: chat.InThread})
+	s := b.connect()
+	for _, kind := range []string{"message", "app_mention"} {
+		s.ack(s.next()).has("payload.event.type", kind, eventText, "<@"+me+"> 1&lt;2", "payload.event.thread_ts", own.get("ts"), "payload.event.channel", own.get("channel"))
+	}
+	room.do(chat.Send{To: "echo", Body: "@echo"})
+	direct := s.next().has("payload.event.channel_type", "im")
+	b.ok("reactions.add", "channel", direct.get("payload.event.channel"), "timestamp", direct.get("payload.event.ts"), "name", "eyes")
+	unused := b.ok("apps.connections.open").get("url")
+	operateOn(t, room.c, chat.SetBotToken{Name: "echo"})
+	s.next().has("type", "disconnect", "reason", "link_disabled")
+	if _, answer, _ := websocket.Dial(s.ctx, unused, nil); answer.StatusCode != http.StatusForbidden {
+		t.Errorf("the ticket of a revoked token gets %s", answer.Status)
+	}
+}
+
+// What a program has not acknowledged comes again at another server, with the same id. A socket outlasts an election.
+func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
+	room, b := botInOps(t, 3)
+	c, leader := room.c, room.c.Leader()
+	atLeader, atFollower := b.at(c, leader).connect(), b.at(c, (leader+1)%3).connect()
+	room.do(chat.Send{To: "echo", Body: "one"})
+	id := atLeader.next().get(eventID)
+	atFollower.next().has(eventID, id)
+	c.Abort(leader)
+	room.do(chat.Send{To: "echo", Body: "two"})
+	atFollower.ack(atFollower.next()).has(eventText, "two")
+	b = b.at(c, (leader+2)%3)
+	again := b.connect()
+	again.ack(again.next()).has(eventID, id, eventText, "one")
+	again.ack(again.next()).has(eventText, "two")
+	room.do(chat.Send{To: "echo", Body: "three"})
+	c.Until("the cluster to note the place", func() bool {
+		s := b.connect()
+		defer s.CloseNow()
+		return s.next().get(eventText) == "three"
+	})
+}
+
+// A bot that was away gets all messages in order, also those for which its feed had no room.
+func TestSocketModeCatchesUp(t *testing.T) {
+	tier.Slow(t)
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.Set{Name: "max-queue", Value: "20"})
+	for i := range 3 * openEnvelopes {
+		room.do(chat.Send{To: "#ops", Body: fmt.Sprint(i)})
+	}
+	s := b.connect()
+	for i := range 3 * openEnvelopes {
+		s.ack(s.next()).has(eventText, fmt.Sprint(i))
+	}
+}
+
+// Sockets are a device of the bot, so the sign-in policy decides whether a terminal can be in use beside them.
+func TestSocketModeBesideATerminal(t *testing.T) {
+	room, b := botInOps(t, 1)
+	signIn := func(takeover bool, want chat.Code) *realnettest.Person {
+		terminal := realnettest.NewPerson("echo", b.token, room.c.Addresses())
+		t.Cleanup(terminal.Close)
+		if r, err := terminal.Command(room.patient(), chat.Login{Name: "echo", Takeover: takeover}); err != nil || r.Result.Code != want {
+			t.Fatalf("got %q, %v; want %q", r.Code, err, want)
+		}
+		return terminal
+	}
+	s := b.connect()
+	signIn(false, chat.LoggedInElsewhere)
+	terminal := signIn(true, chat.OK)
+	s.next().has("type", "disconnect")
+	b.fails("restricted_action", "apps.connections.open")
+	room.do(chat.Send{To: "echo", Body: "meanwhile"})
+	operateOn(t, room.c, chat.Set{Name: "login-policy", Value: "multi"})
+	b.connect().next().has(eventText, "meanwhile")
+	terminal.Say(t, "#ops", "not fenced")
+}
