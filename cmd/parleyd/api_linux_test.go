@@ -1,0 +1,162 @@
+package main
+
+// Slack's own libraries use the Web API of real servers. Their default address is Slack's, so they run only under .ci/isolate.
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/trust"
+)
+
+// apiCluster has one address for its three servers, as a shared name is.
+type apiCluster struct {
+	*hookedCluster
+	url     string
+	pages   [3]atomic.Value
+	current atomic.Int64 // the server that gets new connections, until it refuses one
+}
+
+func startAPI(t *testing.T, program string) *apiCluster {
+	if own, err := os.Readlink("/proc/self/ns/net"); err != nil || own != os.Getenv("PARLEY_ISOLATED") {
+		tier.Lacks(t, "a network of its own: run .ci/nightly api")
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	wantNil(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	c := &apiCluster{hookedCluster: startHooked(t, program), url: "http://" + l.Addr().String()}
+	for i := range c.pages {
+		c.pages[i].Store(c.page(i))
+	}
+	c.current.Store(int64(c.leader()))
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go c.pass(conn)
+		}
+	}()
+	return c
+}
+
+func (c *apiCluster) pass(client net.Conn) {
+	defer client.Close()
+	for range len(c.pages) {
+		i := c.current.Load()
+		if server, err := net.Dial("tcp", strings.TrimPrefix(c.pages[i].Load().(string), "http://")); err == nil {
+			go func() { _, _ = io.Copy(server, client); _ = server.Close() }()
+			_, _ = io.Copy(client, server)
+			return
+		}
+		c.current.CompareAndSwap(i, (i+1)%3)
+	}
+}
+
+// asBot returns a command that has the token of a new member of #ops, and the cluster's address.
+func (c *apiCluster) asBot(bot, program string, args ...string) *exec.Cmd {
+	token, hash := trust.NewToken()
+	_, err := realnet.Operate(patient(c.t), c.dirs[c.leader()], chat.CreateBot{Name: bot, Hash: hash})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.ada.does(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ops"}, User: bot})
+	cmd := exec.Command(program, args...)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "TOKEN=" + token, "PAGE=" + c.url, "SLACK_API_URL=" + c.url + "/api/"}
+	return cmd
+}
+
+func apiExample(t *testing.T, language string) string {
+	page, err := os.ReadFile("../../docs/programming/api.md")
+	wantNil(t, err)
+	return string(regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(page)[1])
+}
+
+// The manual's script works just after the leader is killed.
+func TestAPIWithCurl(t *testing.T) {
+	tier.Nightly(t, "api")
+	tier.Tool(t, "jq")
+	c := startAPI(t, "curl")
+	script := c.asBot("echo", "sh", "-ec", apiExample(t, "sh"))
+	c.kill(c.leader())
+	t.Log(proctest.Output(t, script))
+	c.ada.finds("#ops", "alerts|The backup is done.|It has 12 GB.|", true)
+}
+
+// slack-go calls every method, and answers mentions before and after the leader is killed.
+func TestAPIWithSlackGo(t *testing.T) {
+	tier.Nightly(t, "api")
+	c := startAPI(t, "slack-go")
+	proctest.Start(t, c.asBot("echo", "slack-go"))
+	c.arrives("alerts||[file: a.txt]|")
+	c.ada.Say(t, "#ops", "@echo one")
+	c.arrives("pong @echo one")
+	c.kill(c.leader())
+	c.ada.Say(t, "#ops", "@echo two")
+	c.arrives("pong @echo two")
+}
+
+// Bolt's message listener hears a person, and its client uploads a file.
+func TestAPIUploadWithBolt(t *testing.T) {
+	tier.Nightly(t, "api")
+	c := startAPI(t, "bolt-js")
+	proctest.Start(t, c.asBot("echo", "bolt-js", "-e", apiExample(t, "js")+`app.message('graph', ({ message, client }) =>
+		client.filesUploadV2({ channel_id: message.channel, initial_comment: 'the graph', filename: 'a.txt', content: 'bytes' }));`))
+	c.ada.Say(t, "#ops", "a graph, please")
+	c.arrives(chat.WithFiles("the graph", "a.txt"))
+}
+
+// The manual's bot answers each of 200 mentions once, while its server and the leader are killed in turn. Without its key it misses none.
+func TestAPIWithBolt(t *testing.T) {
+	tier.Nightly(t, "api")
+	const rounds, each = 8, 25
+	c, source := startAPI(t, "bolt-js"), apiExample(t, "js")
+	proctest.Start(t, c.asBot("keyed", "bolt-js", "-e", source))
+	proctest.Start(t, c.asBot("keyless", "bolt-js", "-e", regexp.MustCompile(`client_msg_id.*`).ReplaceAllString(source, "")))
+	answered, repeated, read := map[string]map[uint64]bool{"keyed": {}, "keyless": {}}, map[string]int{}, uint64(0)
+	await := func(mentions int) {
+		for end := time.Now().Add(2 * time.Minute); min(len(answered["keyed"]), len(answered["keyless"])) < mentions && time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+			r, err := c.ada.Query(patient(t), replica.History{With: "#ops", After: read, Limit: 500})
+			wantNil(t, err)
+			for i, m := range r.Thread.Messages {
+				if read = m.Seq; answered[r.Thread.Author(i)][m.ReplyTo] {
+					repeated[r.Thread.Author(i)]++
+				} else if m.Program {
+					answered[r.Thread.Author(i)][m.ReplyTo] = true
+				}
+			}
+		}
+	}
+	for round := range rounds {
+		var victim int
+		for i := 1; i <= each; i++ {
+			switch c.ada.Say(t, "#ops", fmt.Sprint("@keyed @keyless ", round*each+i)); i {
+			case 1: // both are connected again, so the next kill meets them at work
+				await(round*each + 1)
+				victim = []int{c.leader(), int(c.current.Load())}[round%2]
+			case 15:
+				c.kill(victim)
+				c.pages[victim].Store("") // another test's server may get its port
+			}
+		}
+		c.start(victim)
+		c.pages[victim].Store(c.page(victim))
+	}
+	await(rounds * each)
+	for bot, got := range answered {
+		t.Logf("%s: %d mentions, %d kills, %d answers missing, %d repeated", bot, rounds*each, rounds, rounds*each-len(got), repeated[bot])
+		if len(got) != rounds*each || bot == "keyed" && repeated[bot] > 0 {
+			t.Fail()
+		}
+	}
+}

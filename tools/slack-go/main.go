@@ -1,0 +1,88 @@
+// Command slack-go tries the Web API with that library. It calls each method once in #ops, and then answers mentions with "pong".
+// It has a module of its own, so that the library stays out of the product's.
+package main
+
+import (
+	"errors"
+	"log"
+	"os"
+	"strings"
+
+	"github.com/slack-go/slack"
+	"github.com/slack-go/slack/slackevents"
+	"github.com/slack-go/slack/socketmode"
+)
+
+func main() {
+	log.SetFlags(log.Lshortfile)
+	url, token := os.Getenv("SLACK_API_URL"), os.Getenv("TOKEN")
+	want(strings.HasPrefix(url, "http://127.0.0.1:"), errors.New("SLACK_API_URL must be on loopback"))
+	api := slack.New(token, slack.OptionAPIURL(url), slack.OptionAppLevelToken(token))
+	tryMessages(api, tryDirectory(api))
+	socket := socketmode.New(api)
+	go func() { log.Fatal(socket.Run()) }()
+	for e := range socket.Events {
+		want(e.Type != socketmode.EventTypeErrorBadMessage, e.Data)
+		outer, ok := e.Data.(slackevents.EventsAPIEvent)
+		if m, mention := outer.InnerEvent.Data.(*slackevents.AppMentionEvent); mention {
+			_, _, err := api.PostMessage(m.Channel, slack.MsgOptionText("pong "+m.Text, false), slack.MsgOptionTS(m.TimeStamp))
+			ok = err == nil // otherwise the event comes again
+		}
+		if ok {
+			socket.Ack(*e.Request)
+		}
+	}
+}
+
+func want(holds bool, seen ...any) {
+	if !holds {
+		log.Panic(seen...)
+	}
+}
+
+// tryDirectory returns the id of #ops.
+func tryDirectory(api *slack.Client) string {
+	me, err := api.AuthTest()
+	want(err == nil, err)
+	user, err := api.GetUserInfo(me.UserID)
+	want(err == nil && user.IsBot && user.Name == me.User, user, err)
+	users, err := api.GetUsers(slack.GetUsersOptionLimit(1))
+	want(err == nil && len(users) == 2, users, err)
+	direct, _, _, err := api.OpenConversation(&slack.OpenConversationParameters{Users: []string{users[0].ID}})
+	want(err == nil && direct.IsIM, direct, err)
+	rooms, _, err := api.GetConversations(&slack.GetConversationsParameters{})
+	want(err == nil && len(rooms) == 2, rooms, err)
+	_, _, _, err = api.JoinConversation(rooms[1].ID)
+	want(err == nil, err)
+	ops, err := api.GetConversationInfo(&slack.GetConversationInfoInput{ChannelID: rooms[1].ID})
+	want(err == nil && ops.Name == "ops" && ops.IsMember, ops, err)
+	members, _, err := api.GetUsersInConversation(&slack.GetUsersInConversationParameters{ChannelID: ops.ID})
+	want(err == nil && len(members) == 2, members, err)
+	return ops.ID
+}
+
+func tryMessages(api *slack.Client, ops string) {
+	_, ts, err := api.PostMessage(ops, slack.MsgOptionAttachments(slack.Attachment{Text: "first"}))
+	want(err == nil, err)
+	_, _, text, err := api.UpdateMessage(ops, ts, slack.MsgOptionText("second", false))
+	want(err == nil && text == "second", text, err)
+	err = api.AddReaction("tada", slack.NewRefToMessage(ops, ts))
+	want(err == nil, err)
+	_, err = api.UploadFile(slack.UploadFileParameters{Channel: ops, ThreadTimestamp: ts, Filename: "a.txt", FileSize: 5, Reader: strings.NewReader("bytes")})
+	want(err == nil, err)
+	history, err := api.GetConversationHistory(&slack.GetConversationHistoryParameters{ChannelID: ops})
+	want(err == nil && history.Messages[0].Reactions[0].Name == "tada", history, err)
+	thread, _, _, err := api.GetConversationReplies(&slack.GetConversationRepliesParameters{ChannelID: ops, Timestamp: ts})
+	want(err == nil && len(thread) == 2, thread, err)
+	var file strings.Builder
+	err = api.GetFile(thread[1].Files[0].URLPrivate, &file)
+	want(err == nil && file.String() == "bytes", &file, err)
+	link, err := api.GetPermalink(&slack.PermalinkParameters{Channel: ops, Ts: ts})
+	want(err == nil && link != "", err)
+	err = api.RemoveReaction("tada", slack.NewRefToMessage(ops, ts))
+	want(err == nil, err)
+	_, _, err = api.DeleteMessage(ops, ts)
+	want(err == nil, err)
+	_, _, err = api.PostMessage("nowhere", slack.MsgOptionText("hi", false))
+	want(err != nil && err.Error() == "channel_not_found", err)
+}
