@@ -54,13 +54,19 @@ func linger(commands int) time.Duration {
 	return time.Duration(min(commands, fullGroup)) * lingerPerCall
 }
 
+// isRead is false for a command, also for that of a bot inside a post.
+func isRead(c *replica.Call) bool {
+	post, _ := c.Query.(replica.Post)
+	return c.Query != nil && post.Command == nil
+}
+
 func (g *gathered) add(now time.Duration, calls ...replica.Call) {
 	if len(g.list) == 0 {
 		g.since = now
 	}
 	g.list = append(g.list, calls...)
 	for i := range calls {
-		g.reads = g.reads || calls[i].Query != nil
+		g.reads = g.reads || isRead(&calls[i])
 	}
 }
 

@@ -224,7 +224,7 @@ func (l *loop) take(h happening) {
 	case h.question != nil:
 		h.question.Conn = replica.Conn(l.nextConn.Add(1))
 		l.answers[h.question.Conn] = h.answer
-		if h.question.Query != nil {
+		if isRead(h.question) {
 			l.calls.queries = append(l.calls.queries, *h.question)
 		} else {
 			l.calls.add(l.now(), *h.question)

@@ -16,6 +16,9 @@ func (h *handler) contentPolicy(r *http.Request) string {
 	if r.URL.Path == "/worker.js" { // it gives a notification its icons as data: URLs
 		return "default-src 'none'; connect-src 'self'; img-src 'self' data:"
 	}
+	if callsMethod(r) { // its JSON loads nothing
+		return "default-src 'none'; frame-ancestors 'none'"
+	}
 	others := h.otherServers(r)
 	return "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; manifest-src 'self'; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types service-worker; " +
