@@ -8,7 +8,10 @@ import (
 )
 
 // A post that carries a bot's command is relayed like any other. The leader then puts it in line with the commands of devices. So it
-// gets its evidence as they do, and counts against the same rate.
+// gets its evidence as they do.
+//
+// Only the replica that takes a call refuses it for its rate, because only there is it certain that no copy is under way. Every replica
+// counts the bot's commands in the log for that. Several may let a burst pass at the same moment, and the bot then waits so much longer.
 
 // needsNoRead says that the post's own entry will decide it. That entry checks the token and the key again, however old this state is.
 func (q Post) needsNoRead(m *Machine) bool {
@@ -19,7 +22,7 @@ func (q Post) needsNoRead(m *Machine) bool {
 	return known.Code == chat.OK && stored == 0
 }
 
-// addCommand relays the command of a post. A follower counts it against the bot's rate too, so that it can tell a flood when to return.
+// addCommand relays the command of a post.
 func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied), Command: string(chat.EncodeCommand(q.Command))}
 	caller := &m.turns.people[m.turns.tickets[key{a.call.Conn, a.call.ID}].place]
@@ -31,13 +34,40 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	case m.overShare(caller, writing):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
-		if after := ratePost(m, bot); after > 0 {
+		if after := rs.rateCommand(m, bot, q.Hash); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
 		bytes := len(post.Command) + m.fanOut(bot, new(chat.InfoOf(q.Command)))
 		m.charge(caller, writing, costOfRequest+time.Duration(bytes)*costOfWriting)
 		rs.add(m, a.call, Relay{Post: post})
+	}
+}
+
+// rateCommand says how long a bot must wait for send-rate; 0 lets it pass.
+func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) time.Duration {
+	set := m.chat.Settings()
+	if set.SendPerSec == 0 {
+		return 0
+	}
+	now, cell := time.Duration(m.clusterNow(m.now)), time.Second/time.Duration(set.SendPerSec)
+	full := max(m.door.rates[usage{bot, postingAnywhere}], now)
+	for i := range rs.waiting {
+		if post := rs.waiting[i].Post; post != nil && post.Hash == hash {
+			full += cell
+		}
+	}
+	if _, after := spend(now, full, cell, set.SendBurst); after > 0 {
+		return after
+	}
+	return ratePost(m, bot)
+}
+
+// overdraw takes a cell from a bucket even if that is empty, up to a burst for each server of a large cluster.
+func overdraw(m *Machine, now time.Duration, u usage) {
+	const servers = 9
+	if set := m.chat.Settings(); set.SendPerSec != 0 {
+		m.door.spend(now, u, time.Second/time.Duration(set.SendPerSec), servers*max(set.SendBurst, 1))
 	}
 }
 
@@ -56,8 +86,11 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	for i := range m.door.batch {
 		inLine += int(flag(m.door.batch[i].post != nil))
 	}
-	if inLine >= maxRelays || !rs.isOwn(post) && ratePost(m, known.UID) > 0 {
+	if inLine >= maxRelays {
 		return
+	}
+	if !rs.isOwn(post) {
+		overdraw(m, m.now, usage{known.UID, writing}) // the bot's devices wait for it too
 	}
 	if m.door.waiting == nil {
 		m.door.waiting = map[ask]callers{}

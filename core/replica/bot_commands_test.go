@@ -2,12 +2,13 @@ package replica_test
 
 import (
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
 )
 
-// A bot's commands at all servers count against one rate, that of the leader.
+// A bot's commands at all servers count against one rate, and each server refuses what is above it.
 func TestBotHasOneRateAtAllServers(t *testing.T) {
 	c, leader := relaying(t)
 	for _, cmd := range []chat.Command{chat.CreateBot{Name: "ci", Hash: hookHash}, chat.Set{Name: "send-burst", Value: "1"}, chat.Set{Name: "send-rate", Value: "1"}} {
@@ -18,14 +19,17 @@ func TestBotHasOneRateAtAllServers(t *testing.T) {
 	send := func(at int, key byte) replica.Reply {
 		return c.shellAsks(at%3, replica.Post{Hash: hookHash, Key: chat.PostKey{key}, Command: chat.Send{To: "u0", Body: "hi"}})
 	}
-	begin := c.now
 	for i := range 3 {
-		if r := send(leader+i, byte(i)); r.Result.Seq != uint64(i+1) || r.Replayed || (c.now-begin).Seconds() < float64(i) {
-			t.Errorf("message %d after %v: %+v", i+1, c.now-begin, r)
+		c.wait(1100 * time.Millisecond)
+		if r := send(leader+i, byte(i)); r.Result.Seq != uint64(i+1) || r.Replayed {
+			t.Errorf("message %d: %+v", i+1, r)
 		}
-	}
-	if r := send(leader, 9); r.Code != string(replica.Rate) {
-		t.Errorf("a fourth at once: %+v", r)
+		c.wait(300 * time.Millisecond)
+		for at := range 3 {
+			if r := send(at, 9); r.Code != string(replica.Rate) {
+				t.Errorf("another within the second, at n%d: %+v", at+1, r)
+			}
+		}
 	}
 	if r := send(leader, 1); !r.Replayed || r.Result.Seq != 2 {
 		t.Errorf("a repeat, which is free: %+v", r)

@@ -85,6 +85,9 @@ func ratePost(m *Machine, program chat.UID) time.Duration {
 // postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post: another with its key
 // may have another text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
+	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
+		overdraw(m, time.Duration(m.clusterNow(m.now)), usage{bot, postingAnywhere})
+	}
 	c.Evidence = "" // as those who wait have it
 	result := m.outcome.Result
 	_, stored := m.chat.Posted(c.Hash, c.Key)

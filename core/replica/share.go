@@ -31,6 +31,7 @@ const (
 	typing
 	testingPush
 	markingThreads
+	postingAnywhere // the commands of a bot in the log. This bucket goes by cluster time
 )
 
 type lastRequest struct {
