@@ -56,11 +56,9 @@ func (s *Server) holdsNow(test func(*chat.State) bool) bool {
 // AskAsBot repeats a query while it fails for a passing reason, until ctx ends, and returns the last reply. That has E_RATE only if no
 // attempt can still take effect. All but a Post are answered from this server's state, however old: call LookAsBot first.
 func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
-	s, attempt := g.server, ctx
+	// An attempt runs to its end: a post's outcome would be unknown, and a long answer holds memory until it is taken.
+	s, attempt := g.server, context.WithoutCancel(ctx)
 	_, posts := q.(replica.Post)
-	if !posts {
-		attempt = context.WithoutCancel(ctx) // a long answer holds memory until it is taken
-	}
 	unknown := replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 	for underWay := false; ; {
 		asked := s.now()
