@@ -19,8 +19,10 @@ import { leaveForProvider, providerName } from './provider.js';
  */
 export function showChoice(title, text, purpose, usePassword, ...more) {
   const { providerRequired } = state.hello.policy;
+  const hasLink = ['/join', '/reset'].includes(location.pathname);
   showCard(title, text, button(`Continue with ${providerName()}`, () => leaveForProvider(purpose()), '.primary'),
-    providerRequired ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link')) : button('Use a password', usePassword), more);
+    providerRequired ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link')) : button('Use a password', usePassword), more,
+    !hasLink && !providerRequired && el('small', 'Is your account here not linked yet? Use its password, and link it under Settings. Otherwise you get a second account.'));
 }
 
 /** @param {Flow} flow */
@@ -35,7 +37,7 @@ function askForCode(call, flow) {
   const { contact } = state.hello.policy;
   showCard('Enter your code', 'This account needs more than its password.',
     form(codeField(), 'Sign in', ({ code }) => openDevice({ ...call, ...codeProof(code) }, flow)),
-    mayHavePasskey() && button('Sign in with a passkey', () => signInWithPasskey(flow)),
+    mayHavePasskey() && [button('Sign in with a passkey', () => signInWithPasskey(flow)), call.useReset && el('small', 'With a passkey, you set the new password afterwards, under Settings.')],
     el('small', `Lost your phone and your recovery codes? ${contact ? `Contact: ${isolated(contact)}` : 'Ask an administrator.'}`), textButton('Back', flow.back));
 }
 

@@ -5,7 +5,6 @@
 import { $, button, confirm, dialog, el, fill, form, load, thisDialog } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { refreshPolicy } from '../../chat/signin.js';
-import { day } from '../../chat/text.js';
 import { showDialog, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, sendFactor, showRecoveryCodes } from './enrol.js';
 import { askForWays, needFreshProof, runFresh } from './fresh.js';
@@ -13,6 +12,7 @@ import { whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
 
+const day = new Intl.DateTimeFormat([], { dateStyle: 'medium' }).format;
 const reminder = el('div.absent', { role: 'status' });
 
 // remind is for somebody who was signed in before the team required more than a password.
