@@ -2,7 +2,9 @@ package web
 
 import (
 	"maps"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -45,5 +47,54 @@ func TestSharedModule(t *testing.T) {
 		if unknown+renaming != "" {
 			t.Errorf("%s has %q: import plain names, and export one with each declaration", name, unknown+renaming)
 		}
+	}
+}
+
+// brokenImports returns the files and names that modules import, and that joinModules loses.
+func brokenImports(sources map[string]string) (broken []string) {
+	imports := regexp.MustCompile(`(?m)^(?:import|export) (?:(?:\{([^}]*)\}|\*.*) from )?['"](.+?)['"]`)
+	importedName := regexp.MustCompile(`([\w$]+)(?: as [\w$]+)?`)
+	served := maps.Clone(sources)
+	joined, exported := joinModules(served), map[string]bool{}
+	for _, file := range joined {
+		for _, m := range exportDeclaration.FindAllStringSubmatch(sources[file], -1) {
+			exported[m[2]] = true
+		}
+	}
+	for file, text := range sources {
+		for _, m := range imports.FindAllStringSubmatch(text, -1) {
+			if !slices.Contains(joined, path.Join(path.Dir(file), m[2])) {
+				continue
+			}
+			if strings.Contains(served[file], m[0]) {
+				broken = append(broken, file+": "+m[2])
+			}
+			for _, name := range importedName.FindAllStringSubmatch(m[1], -1) {
+				if !exported[name[1]] {
+					broken = append(broken, file+": "+name[1])
+				}
+			}
+		}
+	}
+	slices.Sort(broken)
+	return broken
+}
+
+// Every import still works after the modules are joined. A browser would notice a lost one only when a part loads, or the name is used.
+func TestImportsSurviveJoining(t *testing.T) {
+	sources := pageSources()
+	for name, text := range sources {
+		sources[name] = withoutComments(text)
+	}
+	if broken := brokenImports(sources); len(broken) > 0 {
+		t.Errorf("joinModules loses %q: import plain names, and export one with each declaration", broken)
+	}
+	planted := brokenImports(map[string]string{
+		"main.js":            "import { a, b, c } from './lib/dom.js';\n",
+		"lib/dom.js":         "export const a = 1, b = 2;\nconst c = 3;\nexport { c };\n",
+		"parts/find/find.js": "import * as dom from '../../lib/dom.js';\n",
+	})
+	if want := []string{"main.js: b", "main.js: c", "parts/find/find.js: ../../lib/dom.js"}; !slices.Equal(planted, want) {
+		t.Errorf("got %q, want %q", planted, want)
 	}
 }
