@@ -300,6 +300,20 @@ func TestTabTakesNewVersion(t *testing.T) {
 	}
 }
 
+// A tab takes no new version while it shows the answer of the company's provider, which a reload would lose.
+func TestTabKeepsVersionAtProvidersAnswer(t *testing.T) {
+	tier.Nightly(t, "page")
+	f := startFileProxy(t, startCluster(t, 1))
+	f.answer(f.version("first"))
+	p := openWith(t, f.url+"/signin?state=unknown&code=unknown", "")
+	p.sees("#signin", "did not begin here")
+	f.answer(f.version("second"))
+	want := f.asked.Load() + 30 // more than two checks
+	realnettest.Until(t, "checks", func() bool { return value[bool](p, wakeUp) && f.asked.Load() > want })
+	p.is("Start.version === 'first'")
+	p.until("history.replaceState(null, '', '/'), " + wakeUp + ", Start.version === 'second'")
+}
+
 // A tab that is shown again soon does not ask for the version. One that has connected anew asks when its timer ends, and not at once.
 func TestTabAsksForVersionAfterReconnect(t *testing.T) {
 	tier.Nightly(t, "page")

@@ -107,6 +107,7 @@ async function check(opened) {
 
 // isQuiet says whether a reload would take nothing from the user. Drafts and pending texts are stored, but an upload would begin again.
 function isQuiet() {
+  if (location.pathname === '/signin' && !location.search) return false; // the provider's answer is only in memory
   const idleMs = performance.now() - lastInput;
   if (document.querySelector('#signin:not([hidden])')) return idleMs === Infinity;
   if (document.querySelector('dialog[open], .uploading')) return false;
