@@ -53,13 +53,15 @@ type botAPI struct {
 	h *handler
 	// ids are those of the cluster before any restore, so that configurations stay valid. Exports have those of the present one.
 	ids, exportIDs slackid.Cluster
-	parsing        chan struct{} // has room for one large request
+	// Each has room for one large request: with a good token in its header, and with none. So strangers do not hold up the first kind.
+	parsing, parsingUnchecked chan struct{}
 }
 
 func newBotAPI(h *handler) *botAPI {
 	hello := h.gateway.Hello()
 	cluster := hex.EncodeToString(hello.GetCluster())
-	a := &botAPI{h, slackid.Of(cmp.Or(hex.EncodeToString(hello.GetOrigin()), cluster)), slackid.Of(cluster), make(chan struct{}, 1)}
+	a := &botAPI{h, slackid.Of(cmp.Or(hex.EncodeToString(hello.GetOrigin()), cluster)), slackid.Of(cluster),
+		make(chan struct{}, 1), make(chan struct{}, 1)}
 	h.routes.HandleFunc("GET "+botSocketPath, a.socket)
 	h.routes.HandleFunc("GET "+botFilesPath+"{key}", a.download)
 	return a
@@ -131,7 +133,14 @@ func readCall(r *http.Request, method string, held *heldBytes) (body []byte, err
 }
 
 func (c *apiCall) run(method string, body []byte) (object, error) {
-	err := c.inTurn(c.parsing, len(body), func() (err error) {
+	turns := c.parsingUnchecked
+	if token := botToken(c.r, ""); token != "" && len(body) > largePayload {
+		c.hash, turns = trust.TokenHash(token), c.parsing
+		if err := c.look(func(botView) {}); err != nil {
+			return nil, err
+		}
+	}
+	err := c.inTurn(turns, len(body), func() (err error) {
 		c.args, err = readArguments(c.r.URL.RawQuery, c.r.Header.Get("Content-Type"), body)
 		return err
 	})

@@ -234,6 +234,9 @@ func TestAPINeedsABotsToken(t *testing.T) {
 	room, b := botInOps(t, 1)
 	bare := apiBot{visitor: visit(t, room.c, 0).signUp("bob")}
 	bare.ok("auth.test", "token", "xoxb-"+b.token).has("user", "echo")
+	large := "{" + strings.Repeat("x", largePayload) // which is not parsed for a wrong token
+	b.raw("auth.test", large).has("error", "invalid_json")
+	apiBot{b.visitor, "wrong"}.at(room.c, 0).raw("auth.test", large).has("error", "invalid_auth")
 	operateOn(t, room.c, chat.Suspend{Name: "echo"})
 	for method := range apiMethods {
 		bare.fails("not_authed", method+"?token="+b.token)
