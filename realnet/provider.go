@@ -31,10 +31,18 @@ type providerWorkers struct {
 	signIns    atomic.Int32  // that wait or are being exchanged
 	exchanging chan struct{} // a place for each exchange
 
+	unchecked atomic.Pointer[uncheckedRefresh] // the last one
+
 	mu      sync.Mutex
 	logged  map[string]int // lines since logAt, by their message
 	logAt   time.Duration
 	logouts []string // the ids of the last logout tokens that this server has acknowledged
+}
+
+// uncheckedRefresh is a refresh that has brought a token, but no claims. The replica takes that for a success.
+type uncheckedRefresh struct {
+	cause error
+	at    time.Duration
 }
 
 const (
@@ -163,6 +171,7 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 		done.Revoked = true
 		w.server.log.Info("the provider has ended a company sign-in", "subject", job.Subject, "reason", err)
 	case person.RefreshToken != "":
+		w.unchecked.Store(&uncheckedRefresh{err, w.server.now()})
 		w.log("a company sign-in was renewed, but its domain and groups were not checked", "subject", job.Subject, "reason", err)
 	default:
 		done.Trouble = err.Error()
@@ -227,6 +236,9 @@ func (l *loop) describeProvider(reply *wire.StatusReply) {
 	}
 	if trouble := l.machine.ProviderTrouble(); trouble != "" {
 		warn("provider", trouble)
+	}
+	if p, last := l.provider.current(), l.provider.unchecked.Load(); last != nil && l.now()-last.at < 2*time.Duration(p.RefreshNs()) {
+		warn("provider claims", fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test", last.cause))
 	}
 	if d := l.machine.Chat().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
 		warn("provider page", fmt.Sprintf("company sign-in returns to %s, but the cluster's domain is %s. "+

@@ -182,6 +182,8 @@ func TestProviderIsAway(t *testing.T) {
 	c.awaitWarning(0, "status 502")
 	c.fail(oidctest.TokenPath, oidctest.Refuse(http.StatusUnauthorized, "invalid_client", oidctest.ClientSecret+" has expired"))
 	c.awaitWarning(0, "[hidden] has expired")
+	c.provider.Behave(oidctest.Behavior{IDToken: oidctest.Claims{"aud": "other"}})
+	c.awaitWarning(0, "without a check of its domain")
 
 	c.provider.Behave(oidctest.Behavior{})
 	c.awaitRefreshes(6)
@@ -310,7 +312,9 @@ func TestSSOCommands(t *testing.T) {
 	ada := c.signIn(c.redirect(0, "ada"), chat.OK)
 	c.trial("ada", cli.ExitOK, "signs in as ada", "no refresh token", "up to a day")
 
-	o.sees("sso set --allow-domain= --allow-group cn=staff,dc=test", cli.ExitOK, "admits: people with an invite; cn=staff,dc=test in the claim groups")
+	o.sees("sso set --allow-domain example.com,example.org", cli.ExitOK, "example.com or example.org")
+	o.sees("sso set --allow-domain example.org", cli.ExitUsage, "may admit fewer")
+	o.sees("sso set --yes --allow-domain= --allow-group cn=staff,dc=test", cli.ExitOK, "admits: people with an invite; cn=staff,dc=test in the claim groups")
 	c.provider.Add("bob", oidctest.Claims{"groups": []string{"cn=staff,dc=test"}})
 	bob := c.signIn(c.redirect(0, "bob"), chat.OK)
 	c.fail(oidctest.TokenPath, func(w http.ResponseWriter, r *http.Request) {

@@ -56,7 +56,7 @@ func newSSOSet(shared *ssoFlags) *cobra.Command {
 	f.flags.StringVar(&f.options.GroupsClaim, "groups-claim", "groups", "the `CLAIM` that has the groups, such as roles or realm_access.roles")
 	f.flags.StringVar(&f.scopes, "scopes", "", "ask for this `LIST` (default: openid, email and profile; offline_access and groups if offered)")
 	f.flags.DurationVar(&f.refreshEvery, "refresh-every", time.Hour, "ask the provider this often whether each person may stay")
-	f.flags.BoolVar(&f.yes, "yes", false, "do not ask before another issuer replaces the one at which people sign in")
+	f.flags.BoolVar(&f.yes, "yes", false, "do not ask before another issuer or narrower rules lock people out")
 	return cmd
 }
 
@@ -88,6 +88,12 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if p.Issuer == old.Issuer && len(lockedOut) > 0 && admitsFewer(old, p) {
+		fmt.Fprintf(f.io.Err, "The new rules may admit fewer people. Whoever no longer matches loses all devices and invites within %s.\n", refreshInterval(p))
+		if !f.yes && !f.agrees(ctx, "Go on?") {
+			return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), "a list replaces the earlier one, which parleyd sso shows. Add --yes to go on")
+		}
+	}
 	if err := cli.Operate(ctx, f.data, set); err != nil {
 		return err
 	}
@@ -101,6 +107,16 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 	}
 	fmt.Fprintf(f.io.Err, "\nOn each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n", cli.DirOf(f.data).Command("parleyd sso test"))
 	return nil
+}
+
+// admitsFewer reports whether somebody who has an account may pass the old rules, but not the next. Without any rule, all of them pass.
+func admitsFewer(old, next chat.Provider) bool {
+	drops := func(old, next []string) bool {
+		return slices.ContainsFunc(old, func(s string) bool { return !slices.Contains(next, s) })
+	}
+	was, is := openid.OptionsOf(old), openid.OptionsOf(next)
+	return len(next.Domains)+len(next.Groups) > 0 && (len(old.Domains)+len(old.Groups) == 0 || drops(old.Domains, next.Domains) || drops(old.Groups, next.Groups) ||
+		len(old.Groups) > 0 && was.GroupsClaim != is.GroupsClaim || !slices.Equal(was.Scopes, is.Scopes))
 }
 
 // normalize checks the flags that need no server.
