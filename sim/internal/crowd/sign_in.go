@@ -18,6 +18,7 @@ import (
 type SignInCluster interface {
 	Cluster
 	Provider() *proofs.Provider
+	Token(chat.DeviceID) chat.Token
 	Position() (epoch, index uint64)
 	// CutOffProvider has requests time out for a while. With loses, the provider acts on them first.
 	CutOffProvider(d time.Duration, loses bool)
@@ -108,7 +109,7 @@ func (c *signInCrowd) anyProof(name string) *proofs.Proof {
 
 // entry opens a device with a proof, mostly by the command that takes it.
 func (c *signInCrowd) entry(name string, id chat.DeviceID, p *proofs.Proof) Order {
-	login := chat.Login{Name: name, Token: TokenOf(id), Label: c.label(), Takeover: !c.oneIn(10)}
+	login := chat.Login{Name: name, Token: c.world.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
 	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval || p.Way == chat.ByRescue; alone != c.oneIn(25) {
 		return Order{Device: id, Command: chat.SignIn{Name: name, Token: login.Token, Label: login.Label, Takeover: login.Takeover}, Proof: p}
 	}
@@ -222,22 +223,27 @@ func (c *signInCrowd) guessCodes(name string) {
 	c.enter(name, c.proof(name, chat.ByCode))
 }
 
-// grant approves a terminal, or makes a single-use password. Two devices try it: for an approval, with the same token.
 func (c *signInCrowd) grant(name string) {
+	first, second := c.makeGrant(name)
+	c.useGrant(name, first, second)
+}
+
+// makeGrant approves a terminal, or makes a single-use password. It returns the tries of two devices with the same token.
+func (c *signInCrowd) makeGrant(name string) (first, second Order) {
 	id, p := c.stranger(), &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
 	if d := c.device(name); d != nil && c.oneIn(5) { // a terminal that is signed in gets its fresh proof in this way
 		id = d.ID
 	}
-	token := TokenOf(id)
+	token := c.world.Token(id)
 	var give chat.Command = chat.CreateSinglePassword{Hash: p.Secret}
 	if c.oneIn(2) {
 		give, p.Way = chat.ApproveDevice{Code: chat.Approval(token[:])}, chat.ByApproval
 	}
 	c.proved(name, give, chat.ByPassword)
-	first := c.entry(pick(c.crowd, name, name, name, c.somebody()), id, p)
-	second := first
+	first = c.entry(pick(c.crowd, name, name, name, c.somebody()), id, p)
+	second = first
 	second.Device, second.Token = c.stranger(), token
-	c.useGrant(name, first, second)
+	return first, second
 }
 
 func (c *signInCrowd) useGrant(name string, first, second Order) {
@@ -308,7 +314,9 @@ func (c *signInCrowd) requireMore(string) {
 	c.administrator()
 	c.signup(name, chat.InviteHash{})
 	c.commit()
+	granted, _ := c.makeGrant(name)
 	c.operate(chat.Set{Name: setting, Value: "required"})
+	c.run(granted)
 	c.signup(name+"b", chat.InviteHash{})
 	c.enter(name, &proofs.Proof{})
 	if pick(c.crowd, c.grant, c.useResetLink, c.addFactor, c.link)(name); !c.oneIn(5) {

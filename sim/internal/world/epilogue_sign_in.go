@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/crowd"
 	"parley/sim/internal/proofs"
@@ -20,6 +21,8 @@ func (w *World) RunSignIns(commands int) {
 }
 
 func (c signInCluster) Provider() *proofs.Provider { return c.w.Provider() }
+
+func (c signInCluster) Token(id chat.DeviceID) chat.Token { return chat.Token(c.token(id)) }
 
 func (c signInCluster) Position() (epoch, index uint64) {
 	return c.w.epoch, uint64(len(c.w.Checks.Log))

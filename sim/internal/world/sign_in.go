@@ -31,7 +31,7 @@ type signIns struct {
 	provider  proofs.Provider
 	awayUntil time.Duration
 	loses     bool   // answers, and not requests
-	checked   uint64 // proofs that shells have looked at
+	checked   uint64 // proofs and refresh tokens that shells have looked at
 }
 
 // ProviderFaults is the feature of a company's provider that fails.
@@ -63,7 +63,7 @@ func (s *Server) askProvider(timedOut replica.Input, request func() replica.Inpu
 	w.After(s.shellDelay(), "provider", uint64(s.ID), func() {
 		answer, delay := timedOut, timing.ProviderTimeout
 		if w.signIns.checked++; w.now >= w.signIns.awayUntil {
-			answer, delay = request(), 8*s.shellDelay()
+			answer, delay = request(), time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300))*time.Millisecond
 		} else if w.Mark(providerSilent, s.Name); w.signIns.loses {
 			request()
 		}
