@@ -176,7 +176,7 @@ var rooms = []room{
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
-		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "core/row " + goCmp},
+		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/place core/chat realnet/backup realnet/progress", tests: "filippo.io/age"},
