@@ -1,0 +1,77 @@
+package released
+
+import (
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/oidctest"
+	"parley/internal/onetime"
+	"parley/internal/openid"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+	"parley/realnet/trust"
+	"parley/realnet/wire"
+)
+
+// A released client stays signed in when its account begins to demand more. It is told at once that the password is not enough, and
+// signs in with a single-use password, once.
+func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
+	tier.Slow(t)
+	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.promised(t, programsWork)
+		old, s := r.commands(t), found(t, today, 1, "init", "--login-policy", "multi").serve(today)
+		today.operate(t, "upgrade", "--data", s.dirs[0])
+		signsIn := func(password, refusal string) person {
+			t.Helper()
+			p := s.person(old, "ada")
+			got := p.try("login", "ada", "--password-file", newFile(t, "password", password+"\n"))
+			if contains(t, got.Stderr, refusal); (got.Code == 0) != (refusal == "") {
+				t.Fatalf("login: exit code %d\n%s", got.Code, got.Stderr)
+			}
+			return p
+		}
+		page := realnettest.NewPerson("ada", "correct horse", s.addresses)
+		defer page.Close()
+		gives := func(cmd chat.Command, way chat.Way, proof string) {
+			t.Helper()
+			page.Secrets.Way, page.Secrets.Proof = way, proof
+			if reply, err := page.Command(t.Context(), cmd); err != nil || reply.Code != "" {
+				t.Fatalf("%T: %q, %v", cmd, reply.Code, err)
+			}
+		}
+		page.Signup(t)
+		earlier := signsIn("correct horse", "")
+		needsSinglePassword := func(refusal string) {
+			t.Helper()
+			password, hash := trust.NewToken()
+			gives(chat.CreateSinglePassword{Hash: hash}, chat.ByPassword, "")
+			signsIn("correct horse", refusal)
+			signsIn(password, "").parley("send", "ada", "from a new device")
+			signsIn(password, "password")
+			earlier.parley("send", "ada", "still here")
+		}
+
+		app := onetime.New("Parley", "ada")
+		gives(chat.Prove{}, chat.ByPassword, "")
+		gives(chat.AddFactor{}, chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
+		needsSinglePassword("E_CODE_NEEDED")
+
+		gives(chat.LinkProvider{}, chat.ByProvider, companyProof(t, s.dirs[0], "ada"))
+		needsSinglePassword("password")
+	})
+}
+
+// companyProof turns company sign-in on, and gives what a browser brings back from the provider.
+func companyProof(t *testing.T, dir, name string) string {
+	provider, proof := oidctest.Start(), openid.NewProof()
+	t.Cleanup(provider.Close)
+	provider.Add(name, nil)
+	today.operate(t, "sso", "set", "--data", dir, "--issuer", provider.Issuer, "--client-id", oidctest.ClientID,
+		"--client-secret-file", newFile(t, "secret", oidctest.ClientSecret), "--url", "http://localhost")
+	reply, err := realnet.AskProvider(t.Context(), dir, &wire.ProviderRequest{Challenge: proof.Challenge()})
+	check(t, err)
+	proof.Code = provider.Code(reply.GetAddress(), name)
+	return proof.JSON()
+}
