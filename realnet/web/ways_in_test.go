@@ -1,0 +1,139 @@
+package web
+
+import (
+	"encoding/hex"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/oidctest"
+	"parley/internal/openid"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+	"parley/realnet/wire"
+)
+
+// routeHandlers has each handler that a route names, with a request for it. FILE is a file of the account, and SECRET a credential.
+// Those without a request act for no account.
+var routeHandlers = map[string]string{
+	"serveFile": "", "manifest": "", "ready": "", "preflight": "", "explainHook": "", "forgetDevice": "", "func": "", // the list of servers
+	"providerAddress": "", "providerLogout": "", "passkeyChallenge": "", "authenticatorSeed": "",
+	"session": "", "redeemTicket": "", // these answer everybody, so the test looks at what they give
+
+	"signIn":       "POST /api/session",
+	"issueTickets": "POST /api/tickets",
+	"socket":       "GET /api/socket",
+	"filters":      "POST /api/filters",
+	"matches":      "POST /api/matches",
+	"checkUpload":  "POST /api/files/check",
+	"upload":       "POST /api/files",
+	"download":     "GET /api/files/FILE",
+	"preview":      "GET /api/files/FILE/preview",
+	"cluster":      "GET /api/cluster",
+	"hook":         "POST " + hooksPath + "SECRET",
+	"a.socket":     "GET " + botSocketPath,
+	"a.download":   "GET " + botFilesPath + "FILE",
+}
+
+// A new route, or a new rpc for clients, needs a place in TestNoRouteOutlastsARemoval.
+func TestEveryRouteIsListed(t *testing.T) {
+	files, _ := filepath.Glob("*.go")
+	route, found := regexp.MustCompile(`routes\.Handle(?:Func)?\([^,]+, (?:h\.\w+\()*(?:h\.)?([\w.]+)`), map[string]bool{}
+	for _, name := range files {
+		source, err := os.ReadFile(name)
+		check(t, err)
+		for _, m := range route.FindAllStringSubmatch(string(source), -1) {
+			if _, listed := routeHandlers[m[1]]; !listed || found[m[1]] {
+				t.Errorf("%s: routeHandlers does not know %s", name, m[0])
+			}
+			found[m[1]] = true
+		}
+	}
+	if len(found) != len(routeHandlers) {
+		t.Errorf("%d routes found, and %d listed", len(found), len(routeHandlers))
+	}
+	// TestAccessTestsKnowEveryCall has the service Chat. Admin is on the operator's socket, and Peers and Succession are for servers.
+	if services := wire.File_parley_proto.Services(); services.Len() != 5 || services.ByName("Files").Methods().Len() != 2 {
+		t.Error("there is a new service, or Files has a new method")
+	}
+}
+
+// An administrator links her account, and the provider removes her. Then no route and no rpc takes her former password, her cookie,
+// her device's secret, or a ticket from before (G22).
+func TestNoRouteOutlastsARemoval(t *testing.T) {
+	d, provider, proof := startDomain(t), oidctest.Start(), openid.NewProof()
+	defer provider.Close()
+	provider.Add("ada", nil)
+	d.Upgraded()
+	ada := d.at(0, "chat.test").signUp("ada")
+	for server := range 2 {
+		check(t, os.WriteFile(filepath.Join(d.Dir(server), "sso-client-secret"), []byte(oidctest.ClientSecret), 0o600))
+	}
+	for _, cmd := range []chat.Command{chat.SetRole{Name: "ada", Admin: true},
+		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID, RefreshSec: 1, Options: `{"page":"` + sharedURL + `"}`}}} {
+		_, err := realnet.Operate(t.Context(), d.Dir(0), cmd)
+		check(t, err)
+	}
+	address, err := realnet.AskProvider(t.Context(), d.Dir(0), &wire.ProviderRequest{Challenge: proof.Challenge()})
+	check(t, err)
+	proof.Code = provider.Code(address.GetAddress(), "ada")
+
+	_, cookie, _ := strings.Cut(ada.header.Get("Cookie"), "=")
+	own, err := hex.DecodeString(cookie)
+	check(t, err)
+	rpc := realnettest.NewPerson("ada", "right", d.Addresses())
+	defer rpc.Close()
+	copy(rpc.Secrets.Device[:], own[copy(rpc.Device[:], own):])
+	rpc.DSeq = 1
+	gives := func(cmd chat.Command, want string) {
+		t.Helper()
+		if r, err := rpc.Command(t.Context(), cmd); err != nil || r.Code != want {
+			t.Fatalf("%T: %q, %v; want %q", cmd, r.Code, err, want)
+		}
+	}
+	gives(chat.Prove{}, "")
+	rpc.Secrets.Way, rpc.Secrets.Proof = chat.ByProvider, proof.JSON()
+	gives(chat.LinkProvider{}, "")
+	rpc.Secrets.Way, rpc.Secrets.Proof = chat.ByPassword, ""
+	file, tickets := ada.upload("plan.png", picture(2, 2)), ada.tickets()
+	ada.want(http.StatusOK, "GET", file.path(), "")
+
+	provider.Remove("ada")
+	d.Until("the removal", func() bool { return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), "E_NO_SESSION") })
+	byTicket := d.at(0, "n1.chat.test")
+	byTicket.want(http.StatusOK, "POST", "/api/cookie", tickets)
+	contains(t, byTicket.want(http.StatusOK, "GET", "/api/session", ""), "E_NO_SESSION")
+	for secret, v := range map[string]*visitor{"right": ada, cookie: byTicket} {
+		v.with("Authorization", "Bearer "+secret).wantEveryRouteRefused(ada.device, secret, file)
+	}
+
+	gives(chat.Send{To: "ada", Body: "hi"}, "E_NO_SESSION")
+	_, err = rpc.Download(t.Context(), d.Addresses()[0], chat.FileKey{ID: 1}, 0)
+	contains(t, fmt.Sprint(err), "E_NO_SESSION")
+	_, err = rpc.BeginUpload(t.Context(), d.Addresses()[0], 1, "x", 1)
+	contains(t, fmt.Sprint(err), "E_NO_SESSION")
+}
+
+func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
+	requests := map[string]string{}
+	maps.Copy(requests, routeHandlers)
+	for method := range apiMethods {
+		requests[method] = "GET /api/" + method
+	}
+	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service`)
+	for name, request := range requests {
+		if request == "" {
+			continue
+		}
+		method, path, _ := strings.Cut(strings.NewReplacer("FILE", file.Key, "SECRET", secret).Replace(request), " ")
+		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`, "hook": `{"text":"hi"}`, "upload": "x"}[name]
+		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); !refusal.MatchString(said) {
+			v.t.Errorf("%s: status %d: %.200s", request, answer.StatusCode, said)
+		}
+	}
+}
