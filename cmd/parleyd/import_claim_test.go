@@ -6,9 +6,9 @@ import (
 	"testing/fstest"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/core/replica"
 	"parley/internal/oidctest"
 	"parley/internal/tier"
-	"parley/core/replica"
 )
 
 // With --claim-by-email, also on a repeated import, a verified address that only one person has claims the account. The others get invites.

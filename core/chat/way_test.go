@@ -3,9 +3,9 @@ package chat
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -70,10 +70,7 @@ var waysIn = []struct {
 	{"1 11 111 --- 1", Signup{Name: "new"}, ByNewFactor, inviteCode},
 }
 
-var (
-	guestCode = InviteHash{4}
-	adasApp   = NewFactor{Seed: strings.Repeat("s", 20), Recovery: strings.Repeat("r", 10*recoveryHashLen)}
-)
+var adasApp = NewFactor{Seed: strings.Repeat("s", 20), Recovery: strings.Repeat("r", 10*recoveryHashLen)}
 
 func (w *world) operateAll(commands ...Command) {
 	w.t.Helper()

@@ -3,12 +3,15 @@ package web
 import (
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/coder/websocket"
 
 	"parley/core/chat"
 	"parley/internal/oidctest"
@@ -23,11 +26,10 @@ import (
 var routeHandlers = map[string]string{
 	"serveFile": "", "manifest": "", "ready": "", "preflight": "", "explainHook": "", "forgetDevice": "", "func": "", // the list of servers
 	"providerAddress": "", "providerLogout": "", "passkeyChallenge": "", "authenticatorSeed": "",
-	"session": "", "redeemTicket": "", // these answer everybody, so the test looks at what they give
+	"session": "", "redeemTicket": "", "socket": "", // these answer everybody, so the test looks at what they give
 
 	"signIn":       "POST /api/session",
 	"issueTickets": "POST /api/tickets",
-	"socket":       "GET /api/socket",
 	"filters":      "POST /api/filters",
 	"matches":      "POST /api/matches",
 	"checkUpload":  "POST /api/files/check",
@@ -104,13 +106,21 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 	ada.want(http.StatusOK, "GET", file.path(), "")
 
 	provider.Remove("ada")
-	d.Until("the removal", func() bool { return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), "E_NO_SESSION") })
+	d.Until("the removal", func() bool {
+		return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), "E_NO_SESSION")
+	})
 	byTicket := d.at(0, "n1.chat.test")
 	byTicket.want(http.StatusOK, "POST", "/api/cookie", tickets)
 	contains(t, byTicket.want(http.StatusOK, "GET", "/api/session", ""), "E_NO_SESSION")
 	for secret, v := range map[string]*visitor{"right": ada, cookie: byTicket} {
 		v.with("Authorization", "Bearer "+secret).wantEveryRouteRefused(ada.device, secret, file)
 	}
+
+	ws, _, err := websocket.Dial(t.Context(), ada.url+"/api/socket?device="+ada.device,
+		&websocket.DialOptions{HTTPHeader: ada.header, Host: "chat.test", HTTPClient: anyCertificate})
+	check(t, err)
+	defer ws.CloseNow()
+	contains(t, (&testSocket{ws, t, t.Context()}).call(`"whoami":{}`), "E_NO_SESSION")
 
 	gives(chat.Send{To: "ada", Body: "hi"}, "E_NO_SESSION")
 	_, err = rpc.Download(t.Context(), d.Addresses()[0], chat.FileKey{ID: 1}, 0)
@@ -120,8 +130,7 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 }
 
 func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
-	requests := map[string]string{}
-	maps.Copy(requests, routeHandlers)
+	requests := maps.Clone(routeHandlers)
 	for method := range apiMethods {
 		requests[method] = "GET /api/" + method
 	}
@@ -132,7 +141,7 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("FILE", file.Key, "SECRET", secret).Replace(request), " ")
 		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`, "hook": `{"text":"hi"}`, "upload": "x"}[name]
-		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); !refusal.MatchString(said) {
+		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); answer.StatusCode != http.StatusForbidden && !refusal.MatchString(said) {
 			v.t.Errorf("%s: status %d: %.200s", request, answer.StatusCode, said)
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +33,7 @@ type importFlags struct {
 	data, match                       string
 	dryRun, json, download, noInvites bool
 	verify, yes, withDeleted          bool
+	claimByEmail                      bool
 }
 
 // ImportCommand returns parleyd import.
@@ -57,6 +60,9 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 			if f.verify && (f.dryRun || f.download) {
 				return cli.Usage("--verify only reads the cluster: leave out --dry-run and --download-files")
 			}
+			if f.verify && f.claimByEmail {
+				return cli.Usage("--verify only reads the cluster: leave out --claim-by-email")
+			}
 			return f.run(cmd.Context(), args[0])
 		},
 	}
@@ -67,6 +73,7 @@ func ImportCommand(io cli.Stdio) *cobra.Command {
 	flags.StringVar(&f.match, "match", "", "`FILE` of people who have an account already; a line has their id, name or email in Slack, and the account's name")
 	flags.BoolVar(&f.download, "download-files", false, "fetch the files that the export only links to, from Slack's hosts")
 	flags.BoolVar(&f.noInvites, "no-invites", false, "make no personal invites, so that those of an earlier run stay good")
+	flags.BoolVar(&f.claimByEmail, "claim-by-email", false, "keep people's email addresses, so that company sign-in finds their accounts without an invite")
 	flags.BoolVar(&f.verify, "verify", false, "only compare the cluster with the export; exit with 1 if closing Slack would lose something")
 	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false, "also import the channels whose rooms were deleted here")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask, even if a private conversation has more readers here than in Slack")
@@ -80,6 +87,8 @@ type importResult struct {
 	DryRun bool `json:"dry_run"`
 	*slackimport.Report
 	Invites []personalInvite `json:"invites"`
+	// Claimable has the sorted names of the accounts whose addresses this run stores.
+	Claimable []string `json:"claimable,omitempty"`
 
 	onlyVerified bool
 }
@@ -121,6 +130,9 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		to = cluster
 		defer cluster.Close()
 	}
+	if err := f.checkClaims(site); err != nil {
+		return err
+	}
 	export, err := slackimport.Read(ctx, archive)
 	if err != nil {
 		return refuseExport(ctx, path, err)
@@ -128,11 +140,13 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	defer admin.TellImportedAge(ctx, f.io, f.data)
 	result := importResult{V: 1, DryRun: f.dryRun, Invites: []personalInvite{}}
 	if f.dryRun {
-		result.Report, err = export.DryRun(ctx, to, options)
+		if result.Report, err = export.DryRun(ctx, to, options); err == nil && f.claimByEmail {
+			result.Claimable = slices.Sorted(maps.Keys(ownAddresses(result.Accounts)))
+		}
 	} else if result.onlyVerified = f.verify; f.verify {
 		result.Report, err = export.Verify(ctx, to, options)
-	} else if result.Report, err = export.Import(ctx, cluster, options); err == nil && !f.noInvites {
-		result.Invites, err = f.invite(ctx, cluster, result.Accounts)
+	} else if result.Report, err = export.Import(ctx, cluster, options); err == nil {
+		err = f.welcome(ctx, cluster, &result)
 	}
 	switch {
 	case err != nil:

@@ -130,7 +130,10 @@ func (r importResult) printFiles(w io.Writer) {
 }
 
 func (r importResult) printInvites(w io.Writer, openAuth bool) {
-	waiting := len(slices.DeleteFunc(slices.Clone(r.Accounts), func(a slackimport.Account) bool { return !a.Unclaimed }))
+	if len(r.Claimable) > 0 {
+		fmt.Fprintf(w, "\nAfter this import, %s can be claimed through company sign-in, by the verified email address.\n", overview.Count(len(r.Claimable), "account"))
+	}
+	waiting := len(r.needInvites())
 	switch {
 	case openAuth:
 		fmt.Fprintln(w, "\nThis cluster has no passwords, so people need no invites: they log in with their names.")
