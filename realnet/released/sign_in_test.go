@@ -1,10 +1,12 @@
 package released
 
 import (
+	"regexp"
 	"testing"
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/internal/oidctest"
 	"parley/internal/onetime"
 	"parley/internal/openid"
@@ -15,7 +17,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// A released client stays signed in when its account begins to demand more. It is told at once that the password is not enough, and
+// wrongPassword is what a client says of one. If the hash took so long that it asked again, it cannot know what became of its first attempt.
+const wrongPassword = "wrong password|may or may not have been applied"
+
+// A released client stays signed in when its account begins to demand more. Its password is then refused, and it
 // signs in with a single-use password, once.
 func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 	tier.Slow(t)
@@ -27,7 +32,7 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 			t.Helper()
 			p := s.person(old, "ada")
 			got := p.try("login", "ada", "--password-file", newFile(t, "password", password+"\n"))
-			if contains(t, got.Stderr, refusal); (got.Code == 0) != (refusal == "") {
+			if !regexp.MustCompile(refusal).MatchString(got.Stderr) || (got.Code == 0) != (refusal == "") {
 				t.Fatalf("login: exit code %d\n%s", got.Code, got.Stderr)
 			}
 			return p
@@ -49,7 +54,7 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 			gives(chat.CreateSinglePassword{Hash: hash}, chat.ByPassword, "")
 			signsIn("correct horse", refusal)
 			signsIn(password, "").parley("send", "ada", "from a new device")
-			signsIn(password, "password")
+			signsIn(password, wrongPassword)
 			earlier.parley("send", "ada", "still here")
 		}
 
@@ -59,7 +64,10 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 		needsSinglePassword("E_CODE_NEEDED")
 
 		gives(chat.LinkProvider{}, chat.ByProvider, companyProof(t, s.dirs[0], "ada"))
-		needsSinglePassword("password")
+		needsSinglePassword(wrongPassword)
+		if reply, err := page.Query(t.Context(), replica.ListDevices{}); err != nil || len(reply.Devices.Devices) != 4 {
+			t.Errorf("the devices are %+v, %v; want two from before, and one for each single-use password", reply.Devices, err)
+		}
 	})
 }
 

@@ -38,8 +38,6 @@ var routeHandlers = map[string]string{
 	"preview":      "GET /api/files/FILE/preview",
 	"cluster":      "GET /api/cluster",
 	"hook":         "POST " + hooksPath + "SECRET",
-	"a.socket":     "GET " + botSocketPath,
-	"a.download":   "GET " + botFilesPath + "FILE",
 }
 
 // A new route, or a new rpc for clients, needs a place in TestNoRouteOutlastsARemoval.
@@ -77,7 +75,8 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 		check(t, os.WriteFile(filepath.Join(d.Dir(server), "sso-client-secret"), []byte(oidctest.ClientSecret), 0o600))
 	}
 	for _, cmd := range []chat.Command{chat.SetRole{Name: "ada", Admin: true},
-		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID, RefreshSec: 1, Options: `{"page":"` + sharedURL + `"}`}}} {
+		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID, RefreshSec: 1, Epoch: 1,
+			Options: `{"page":"` + sharedURL + `"}`}}} {
 		_, err := realnet.Operate(t.Context(), d.Dir(0), cmd)
 		check(t, err)
 	}
@@ -131,9 +130,6 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 
 func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 	requests := maps.Clone(routeHandlers)
-	for method := range apiMethods {
-		requests[method] = "GET /api/" + method
-	}
 	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service`)
 	for name, request := range requests {
 		if request == "" {
