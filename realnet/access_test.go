@@ -19,7 +19,7 @@ var everyCall = map[string]struct {
 	command chat.Command
 	query   replica.Query
 	admin   bool
-	code    string // that an administrator gets, because the command needs an id
+	code    string // that an administrator gets, because the command needs an id or a fresh proof
 }{
 	"signup":         {command: chat.Signup{Name: "new"}},
 	"login":          {command: chat.Login{Name: "victim", Takeover: true}},
@@ -65,7 +65,7 @@ var everyCall = map[string]struct {
 	"sign_in":                {command: chat.SignIn{Name: "victim"}},
 	"prove":                  {command: chat.Prove{}},
 	"link_provider":          {command: chat.LinkProvider{}},
-	"unlink":                 {command: chat.Unlink{Name: "victim"}, admin: true},
+	"unlink":                 {command: chat.Unlink{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
 	"approve_device":         {command: chat.ApproveDevice{Code: chat.Approval{1}}},
 	"create_single_password": {command: chat.CreateSinglePassword{Hash: chat.InviteHash{6}}},
 
@@ -85,7 +85,7 @@ var everyCall = map[string]struct {
 	"set_notify_level": {command: chat.SetNotifyLevel{In: chat.Where{Name: chat.General}, Level: chat.NotifyNothing}},
 	"add_factor":       {command: chat.AddFactor{}},
 	"remove_factor":    {command: chat.RemoveFactor{ID: 1}},
-	"reset_factors":    {command: chat.ResetFactors{Name: "victim"}, admin: true},
+	"reset_factors":    {command: chat.ResetFactors{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
 	"list_factors":     {query: replica.ListFactors{}},
 	"set_choice":       {command: chat.SetChoice{Key: "star:1", Value: "1"}},
 	"list_choices":     {query: replica.ListChoices{}},

@@ -121,7 +121,7 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 	if info.NeedsMessage && (info.Seq == 0 || info.In == chat.Where{}) {
 		t.Error("Info.NeedsMessage is set without In and Seq")
 	}
-	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport"}, typeName(cmd)) // RecordImport tells of them all at once
+	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport", "SetClaimAddress"}, typeName(cmd)) // RecordImport tells of them all at once
 	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
 		t.Error("it has no method audit, so the server's log would not tell of it")
 	}

@@ -363,3 +363,16 @@ func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
 	c.awaitRefreshes(2)
 }
+
+// Turning company sign-in off also names those whom the provider has signed out.
+func TestSSOOffNamesRemovedPeople(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := startCompany(t, 1)
+	o := c.operator(0)
+	o.sees(c.setCommand()+"--refresh-every 1s", cli.ExitOK, "")
+	ada := c.signIn(c.redirect(0, "ada"), "")
+	c.provider.Remove("ada")
+	realnettest.Until(t, "the removal", func() bool { return c.isSignedOut(ada) })
+	o.sees("sso off", cli.ExitOK, "they get no link: ada")
+}

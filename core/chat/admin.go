@@ -74,8 +74,10 @@ func (c SetRole) apply(s *State, x execution) {
 	}
 	if a := s.target(x.by(), c.Name, x.out); a != nil {
 		s.setAdmin(a, c.Admin)
-		s.setGuest(a, c.Guest)
-		s.watchAges(a)
+		wasGuest := a.isGuest()
+		if s.setGuest(a, c.Guest); wasGuest {
+			s.giveTimeToLink(x.at, a)
+		}
 	}
 }
 

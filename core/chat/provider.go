@@ -189,7 +189,9 @@ func (c SetProvider) apply(s *State, x execution) {
 	}
 	if !sameClient {
 		for _, l := range s.links {
-			s.dropToken(l.account)
+			if s.dropToken(l.account); l.issuer == next.Issuer {
+				s.restartAges(x.at, s.byUID(l.account))
+			}
 		}
 	}
 	if next.Issuer != was.Issuer && s.settings.RequireProvider {

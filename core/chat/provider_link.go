@@ -60,11 +60,7 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 func (s *State) link(at Stamp, a *account, subject string) {
 	s.removeCredentials(at, a)
 	s.links.put(s, providerLink{account: a.uid, issuer: s.provider.Issuer, subject: strings.Clone(subject)})
-	for _, d := range a.devices {
-		in, _ := s.signInOf(d)
-		in.since = at.Time
-		s.signIns.put(s, in)
-	}
+	s.restartAges(at, a)
 }
 
 // renewLink notes that the provider has just accepted the person. Claims without a subject bring only a token.
@@ -120,7 +116,7 @@ func (LinkProvider) apply(s *State, x execution) {
 func (LinkProvider) audit(out *Outcome) string { return out.Name }
 
 // Unlink takes an account's link away, and ends its devices. Its holder then needs a reset link, to choose a password or link another
-// identity. It does nothing to an account without a link.
+// identity. It does nothing to an account without a link. An administrator needs a fresh proof, or a stolen device could take any account.
 type Unlink struct{ Name string }
 
 func (Unlink) info() Info {
@@ -132,7 +128,11 @@ func (c Unlink) appendTo(b []byte) []byte { return appendText(b, c.Name) }
 func (Unlink) decode(r *reader) Command { return Unlink{r.text()} }
 
 func (c Unlink) apply(s *State, x execution) {
-	if a := s.target(x.by(), c.Name, x.out); a != nil && len(s.links.of(a)) > 0 {
+	switch a := s.target(x.by(), c.Name, x.out); {
+	case a == nil:
+	case x.device != nil && s.refuseUnproved(x) != OK:
+		x.out.Result = Result{Code: ProofNeeded}
+	case len(s.links.of(a)) > 0:
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, x.ender(a), x.out)
 		x.out.Name = a.name

@@ -150,6 +150,8 @@ func TestLinkingAnAccount(t *testing.T) {
 	w.shows("ada", Passwd{}, Evidence{Hash: "new", Proof: &Proof{Way: ByFreshProof}}, CompanySignIn)
 	w.refused(dev("root"), ResetPassword{"ada"}, CompanySignIn)
 	w.operated(CreateReset{"ada", InviteHash{1}, dayNs}, CompanySignIn)
+	w.refused(dev("root"), Unlink{"ada"}, ProofNeeded)
+	w.provePassword("root")
 	w.must(dev("root"), Unlink{"ada"})
 	equal(t, "closed", w.closed(), "ada")
 	w.operated(CreateReset{"ada", InviteHash{1}, dayNs}, OK)
@@ -271,6 +273,23 @@ func TestSessionLimits(t *testing.T) {
 		w.internal(CloseIdle{w.s.Idle(w.at.Time)})
 		equal(t, name+": closed", w.closed(), "ada")
 	}
+}
+
+// No device ends at once because its account must now link, or has lost its refresh token to a change of the client.
+func TestNewDemandEndsNoDeviceAtOnce(t *testing.T) {
+	w, other := withProvider(t), acme
+	other.ClientID = "other"
+	w.signup("ada", "gil")
+	w.operateAll(SetRole{Name: "gil", Guest: true})
+	w.at.Time += 40 * dayNs
+	w.linkOwn("root")
+	w.at.Time += 2 * dayNs
+	for _, cmd := range []Command{Set{requireProviderName, "required"}, SetRole{Name: "gil"}, SetProvider{other}} {
+		w.operateAll(cmd)
+		equal(t, "ended by "+cmd.info().Name, len(w.s.Idle(w.at.Time)), 0)
+	}
+	equal(t, "after a day", len(w.s.Idle(w.at.Time+dayNs)), 1)
+	equal(t, "after 30 days", len(w.s.Idle(w.at.Time+30*dayNs)), 3)
 }
 
 // A device that was approved has no fresh proof until it is approved again, and approvals cannot renew each other.

@@ -93,7 +93,11 @@ func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 		return code
 	}
 	s.sharpenLastUses(at, next)
+	wasRequired := s.settings.RequireProvider
 	s.settings = next
+	for i := 0; next.RequireProvider && !wasRequired && i < len(s.byKey); i++ {
+		s.giveTimeToLink(at, s.byKey[i])
+	}
 	s.beginAges(at)
 	s.touchRow(teamSettingTable, rowKey{uint64(id)})
 	return OK

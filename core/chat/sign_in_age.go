@@ -85,6 +85,23 @@ func (s *State) beginAges(at Stamp) {
 	}
 }
 
+// restartAges is for an account that gets a shorter limit which nobody has chosen. Its devices would otherwise end at once.
+func (s *State) restartAges(at Stamp, a *account) {
+	for _, d := range a.devices {
+		in, _ := s.signInOf(d)
+		in.since = at.Time
+		s.signIns.put(s, in)
+	}
+	s.watchAges(a)
+}
+
+// giveTimeToLink follows a change that may have obliged an account to link. It needs a device for that.
+func (s *State) giveTimeToLink(at Stamp, a *account) {
+	if s.mustLink(a) && s.settings.SessionMaxSec == 0 {
+		s.restartAges(at, a)
+	}
+}
+
 // seenEveryNs is how exact a device's last use is.
 func (s *Settings) seenEveryNs() int64 {
 	if s.SessionIdleSec == 0 {

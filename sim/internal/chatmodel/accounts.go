@@ -203,7 +203,10 @@ func (m *Model) manage(by *Account, name string, do func(*Account)) chat.Result 
 }
 
 func (m *Model) setRole(a *Account, admin, guest bool) {
-	a.guest.set(m.at.Index, guest)
+	wasGuest := a.guest.now()
+	if a.guest.set(m.at.Index, guest); wasGuest && m.mustLink(a, Now) && m.settings.sessionMax == 0 {
+		m.restartAges(func(other *Account) bool { return other == a })
+	}
 	if a.admin.set(m.at.Index, admin); !admin {
 		m.endInvitesOf(a)
 		m.endResets(a, false)

@@ -54,6 +54,9 @@ func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.R
 	case chat.LinkProvider:
 		return m.linkProvider(e, d)
 	case chat.Unlink:
+		if m.manage(m.want.caller, c.Name, func(*Account) {}).Code == chat.OK && d != nil && m.refuseUnproved(d) != chat.OK {
+			return refusal(chat.ProofNeeded)
+		}
 		return m.manage(m.want.caller, c.Name, m.unlink)
 	case chat.SetClaimAddress:
 		if a := m.Account(c.Account); a != nil && m.Unclaimed(a, Now) {
@@ -86,6 +89,7 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	m.provider, m.want.action = p, cmp.Or(when(p.Issuer == "", "turned"), "set")+" company sign-in"
 	m.issuer.set(m.at.Index, p.Issuer)
 	m.beginAges()
+	m.restartAges(func(a *Account) bool { return !sameClient && m.isLinked(a, Now) })
 	return chat.OK
 }
 

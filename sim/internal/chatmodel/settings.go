@@ -89,6 +89,9 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		if code := when(c.Value == "required", m.refuseRequirement()); code != chat.OK {
 			return refusal(code)
 		}
+		if c.Value == "required" && m.Setting(c.Name) != c.Value && s.sessionMax == 0 {
+			m.restartAges(func(a *Account) bool { return !a.guest.now() && !m.isLinked(a, Now) })
+		}
 	case "second-factor":
 	case "session-idle":
 		m.setSessionIdle(period(c.Value))

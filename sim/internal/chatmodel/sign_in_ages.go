@@ -41,6 +41,15 @@ func (m *Model) beginAges() {
 	}
 }
 
+// restartAges is for the accounts that get a shorter limit which nobody has chosen.
+func (m *Model) restartAges(of func(*Account) bool) {
+	for d := range m.openDevices {
+		if of(d.Account) {
+			d.hasAge, d.signedIn = true, m.at.Time
+		}
+	}
+}
+
 // setSessionIdle lets no device end early because its last use was noted less exactly.
 func (m *Model) setSessionIdle(idle int64) {
 	was := m.seenEvery()

@@ -172,15 +172,23 @@ func resetFactors(p *prover, name string) cluster.Job {
 	}
 }
 
+const unlinkHelp = `Take NAME's account from the company account that it is linked to, and log it out everywhere. NAME then needs a link
+from parley user reset NAME, to choose a password or to link another company account.`
+
 func unlinkCommand(a *app.App) *cobra.Command {
-	return &cobra.Command{
-		Args: args(cobra.ExactArgs(1)),
-		Long: `Take NAME's account from the company account that it is linked to, and log it out everywhere. NAME then needs a link
-from parley user reset NAME, to choose a password or to link another company account.`,
-		RunE: func(cmd *cobra.Command, list []string) error {
-			return withUser(a, list[0], func(s *cluster.Session, name string) error {
-				return changeUser(cmd.Context(), s, chat.Unlink{Name: name}, render.AccountJSON{Name: name, State: "unlinked"}, "is linked to no company account.")
-			})
-		},
+	return provingCommand(a, 1, unlinkHelp, func(ctx context.Context, s *cluster.Session, p *prover, list []string) (cluster.JobResult, error) {
+		return aboutUser(list[0], func(name string) cluster.Job { return unlink(p, name) })(ctx, s)
+	})
+}
+
+func unlink(p *prover, name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		err := p.whenAsked(ctx, s, func() error {
+			reply, err := administer(ctx, s, chat.Unlink{Name: name}, problem.Details{Name: name})
+			r = cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "unlinked"},
+				name+" is linked to no company account.")
+			return err
+		})
+		return r, err
 	}
 }

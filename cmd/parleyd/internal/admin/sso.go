@@ -125,6 +125,9 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		return err
 	}
 	if p.Issuer != "" {
+		if err := f.nameRemoved(ctx); err != nil {
+			return err
+		}
 		if err := f.confirmLockOut(ctx, p, lockedOut, "to go on, and print a link with which each chooses a password: parleyd sso off --yes --reset-links"); err != nil {
 			return err
 		}
@@ -141,6 +144,26 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		return nil
 	}
 	return f.printResetLinks(ctx, lockedOut, openid.OptionsOf(p).Page)
+}
+
+// nameRemoved tells of those whom the provider has signed out. They may have left, so they get no link. But a mistyped rule does the same.
+func (f *ssoFlags) nameRemoved(ctx context.Context) error {
+	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	var names []string
+	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+		if err != nil {
+			return cli.ExplainCallError(f.data, err)
+		}
+		if a.Removed && !a.Suspended {
+			names = append(names, a.Name)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(f.io.Err, "The provider has signed these people out, so they get no link: %s\nFor one who has not left, run afterwards: %s\n",
+			strings.Join(names, ", "), cli.DirOf(f.data).Command("parleyd user reset NAME"))
+	}
+	return nil
 }
 
 // confirmLockOut names those who depend on a provider, and fails unless the operator wants to go on.

@@ -34,18 +34,13 @@ export function countWays(all) {
 /** @param {Account} a @param {() => unknown} offboard @param {() => unknown} offerReset */
 export function renderWays(a, offboard, offerReset) {
   const { name, uid } = a;
-  const unlink = () => confirm(`Unlink ${name}?`, `${name} is signed out, and needs a reset link to choose a password or to link another company account.`, 'Unlink', async () => {
-    await checkSame(name, uid);
-    await runNow({ unlink: { name } });
-    offerReset();
-  });
   const isOther = uid !== state.me.uid;
   return [
     a.removed && !a.suspended && isOther && el('div.caution.parts',
       el('p', `${name} was signed out, because ${providerName()} no longer confirms their account. If they have left, offboard them. If not, they just sign in again.`),
       el('div.buttons', button(`Offboard ${name}`, offboard, '.primary'))),
     waysOf(a) && el('ul.ways', el('li', el('p', el('b', 'Signs in with'), ' ', el('small', waysOf(a))),
-      isOther && (a.linked ? button('Unlink', unlink) : button('Lost phone', () => helpWithLostPhone(name, uid))))),
+      isOther && (a.linked ? button('Unlink', () => confirmUnlink(name, uid, offerReset)) : button('Lost phone', () => helpWithLostPhone(name, uid))))),
     state.hello.policy.providerRequired && wordsOf(a).includes('unlinked')
       && el('p.hint', `${name} has not linked a company account. They do it on a device that is still signed in, or with a reset link.`),
   ];
@@ -65,5 +60,14 @@ export async function helpWithLostPhone(name, uid) {
     await runFresh({ resetFactors: { name } }, null, task);
     await signOut(); // its passkey has worked until now
     toast(`${name} is signed out, and has no second factor.`);
+  });
+}
+
+/** @param {string} name @param {number} uid @param {() => unknown} offerReset */
+export function confirmUnlink(name, uid, offerReset = () => toast(`${name} is unlinked, and needs a reset link.`)) {
+  confirm(`Unlink ${name}?`, `${name} is signed out, and needs a reset link to choose a password or to link another company account.`, 'Unlink', async () => {
+    await checkSame(name, uid);
+    await runFresh({ unlink: { name } }, null, { name: 'unlink', account: name, uid });
+    offerReset();
   });
 }

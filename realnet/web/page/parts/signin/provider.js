@@ -8,7 +8,7 @@ import { Refusal } from '../../net/refusals.js';
 import { showCard } from '../../chat/signin.js';
 import { base64url, randomBytes, showDialog } from './elements.js';
 
-/** @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone', account: string, uid: number}} Task a dialog to return to */
+/** @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink', account: string, uid: number}} Task a dialog to return to */
 
 /**
  * @typedef {object} Purpose why the page leaves

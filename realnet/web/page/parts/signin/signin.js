@@ -5,7 +5,7 @@
 import { dialog, showError } from '../../lib/dom.js';
 import { on } from '../../lib/state.js';
 import { directory } from '../../chat/people.js';
-import { helpWithLostPhone } from './accounts.js';
+import { confirmUnlink, helpWithLostPhone } from './accounts.js';
 import { rescue, resetPassword } from './links.js';
 import { finishProof, finishSignIn, isTrial, showTrial, takeTrip } from './provider_return.js';
 import './refusals.js';
@@ -20,7 +20,7 @@ export { remind, showWays } from './ways.js';
 
 /** resume opens the dialog for which the page has left. @param {Task} task */
 async function resume(task) {
-  if (task.name === 'lost phone') return helpWithLostPhone(task.account, task.uid);
+  if ('account' in task) return (task.name === 'unlink' ? confirmUnlink : helpWithLostPhone)(task.account, task.uid);
   if (task.name === 'delete') return (await directory()).deleteAccount();
   return { approve: approveTerminal, 'single password': createSinglePassword, ways: showWays }[task.name]();
 }
