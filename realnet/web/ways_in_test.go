@@ -38,6 +38,8 @@ var routeHandlers = map[string]string{
 	"preview":      "GET /api/files/FILE/preview",
 	"cluster":      "GET /api/cluster",
 	"hook":         "POST " + hooksPath + "SECRET",
+	"a.socket":     "GET " + botSocketPath,
+	"a.download":   "GET " + botFilesPath + "FILE",
 }
 
 // A new route, or a new rpc for clients, needs a place in TestNoRouteOutlastsARemoval.
@@ -130,6 +132,9 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 
 func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 	requests := maps.Clone(routeHandlers)
+	for method := range apiMethods {
+		requests[method] = "GET /api/" + method
+	}
 	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service`)
 	for name, request := range requests {
 		if request == "" {
