@@ -17,7 +17,8 @@ export const isTrial = () => Boolean(answer.get('state')?.startsWith('test-'));
 
 // showTrial leaves the code alone. Only the command that began the trial has its verifier.
 export function showTrial() {
-  showCard('This is a trial sign-in', ['Paste this address into ', el('code', 'parleyd sso test'), '. If you did not run that command yourself, give the address to nobody.'],
+  showCard('This is a trial sign-in', ['Paste this address into ', el('code', 'parleyd sso test'), '.'],
+    el('p.caution', 'If you did not run that command yourself, give the address to nobody: they could sign in as you.'),
     field('Address', 'address', { value: location.href, readOnly: true, onfocus: (event) => inputOf(event).select() }), copyButton(location.href));
 }
 
