@@ -35,8 +35,8 @@ const (
 	ProofNeeded Code = "E_PROOF_NEEDED"
 )
 
-// FreshNs is how long a proof counts as fresh, and how long an approval or a single-use password lasts.
-const FreshNs = 600 * second
+// freshNs is how long a proof counts as fresh, and how long an approval or a single-use password lasts.
+const freshNs = 600 * second
 
 // proof is zero for a password alone.
 func (ev Evidence) proof() Proof {
@@ -92,13 +92,13 @@ func (s *State) originOf(x execution, a *account) origin {
 		g, _ := s.grantOf(a, p.Way, x.at.Time)
 		return g.origin
 	case ByProvider:
-		return origin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + FreshNs}
+		return origin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + freshNs}
 	default:
-		return origin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + FreshNs}
+		return origin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + freshNs}
 	}
 }
 
-// Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for FreshNs, and its age
+// Prove shows again who uses the calling device, in any way that would open one. The device is then fresh for freshNs, and its age
 // begins anew. Where company sign-in is required, an account that is not linked yet can use the proof only for a LinkProvider.
 // One that lacks a required second factor can also use it for an AddFactor.
 type Prove struct{}

@@ -54,7 +54,7 @@ func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
 		return BadProof
 	}
 	in, _ := s.signInOf(x.device)
-	s.grants.put(s, signInGrant{x.by(), kind, x.at.Index, x.at.Time + FreshNs, hash, in.origin})
+	s.grants.put(s, signInGrant{x.by(), kind, x.at.Index, x.at.Time + freshNs, hash, in.origin})
 	return OK
 }
 
@@ -85,7 +85,7 @@ func (c Approval) hash() (h InviteHash) {
 	return h
 }
 
-// ApproveDevice lets the device with this code give a SignIn for the caller's account, within FreshNs. It needs a fresh proof.
+// ApproveDevice lets the device with this code give a SignIn for the caller's account, within freshNs. It needs a fresh proof.
 type ApproveDevice struct{ Code Approval }
 
 func (ApproveDevice) info() Info {
@@ -104,7 +104,7 @@ func (c ApproveDevice) apply(s *State, x execution) {
 	x.out.Result.Code = s.delegate(x, ByApproval, c.Code.hash())
 }
 
-// CreateSinglePassword lets the password with this SHA-256 pass one Login within FreshNs. It is for clients that know only passwords,
+// CreateSinglePassword lets the password with this SHA-256 pass one Login within freshNs. It is for clients that know only passwords,
 // and needs a fresh proof.
 type CreateSinglePassword struct{ Hash InviteHash }
 

@@ -32,7 +32,7 @@ type ProofChecked struct {
 
 func (ProofChecked) isInput() {}
 
-// NotApproved means that nobody has approved this device yet, or that the approval has expired.
+// NotApproved means that nobody has approved this device yet, or the approval has expired.
 // Not applied: type the device's code into the page. The clients ask again by themselves.
 const NotApproved Code = "E_NOT_APPROVED"
 

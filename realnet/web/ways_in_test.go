@@ -135,14 +135,14 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 	for method := range apiMethods {
 		requests[method] = "GET /api/" + method
 	}
-	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service`)
+	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|this URL is not valid`)
 	for name, request := range requests {
 		if request == "" {
 			continue
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("FILE", file.Key, "SECRET", secret).Replace(request), " ")
 		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`, "hook": `{"text":"hi"}`, "upload": "x"}[name]
-		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); answer.StatusCode != http.StatusForbidden && !refusal.MatchString(said) {
+		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); !refusal.MatchString(said) {
 			v.t.Errorf("%s: status %d: %.200s", request, answer.StatusCode, said)
 		}
 	}

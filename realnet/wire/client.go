@@ -106,8 +106,8 @@ func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 	if err := errors.Join(text("password", s.Password), text("new password", s.NewPassword)); err != nil {
 		return err
 	}
-	if len(s.Proof) > MaxProof || !utf8.ValidString(s.Proof) {
-		return fmt.Errorf("proof: %d bytes, want at most %d of UTF-8", len(s.Proof), MaxProof)
+	if len(s.Proof) > maxProof || !utf8.ValidString(s.Proof) {
+		return fmt.Errorf("proof: %d bytes, want at most %d of UTF-8", len(s.Proof), maxProof)
 	}
 	if n := len(s.Invite); n != 0 && n != InviteLen {
 		return fmt.Errorf("invite code: %d bytes, want %d", n, InviteLen)

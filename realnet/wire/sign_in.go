@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// MaxProof is how many bytes Secrets.Proof may have.
-const MaxProof = 16 << 10
+// maxProof is how many bytes Secrets.Proof may have.
+const maxProof = 16 << 10
 
 // signInRows is the part of callRows for signing in without a password.
 var signInRows = []*callRow{

@@ -134,6 +134,11 @@ func (s *signInCheck) applied(a Applied) {
 		return
 	}
 	s.entry = a.Entry
+	switch a.Command.(type) {
+	case chat.ResetFactors, chat.Unlink: // of an administrator. An operator's command is wrapped
+		req, _ := s.k.RequestAt(a.Entry.Index)
+		s.fresh(s.k.Ledger.Devices[req.Device], true)
+	}
 	switch uid := a.Outcome.Result.UID; cmd := unwrapped(a.Command).(type) {
 	case chat.Signup, chat.Login, chat.UseReset, chat.SignIn, chat.Prove, chat.Passwd, chat.DeleteAccount,
 		chat.LinkProvider, chat.AddFactor, chat.RemoveFactor, chat.ApproveDevice, chat.CreateSinglePassword:

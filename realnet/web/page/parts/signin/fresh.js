@@ -11,7 +11,7 @@ import { codeField, codeProof, showDialog } from './elements.js';
 import { passkeyProof, whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 
-const FRESH_MS = 10 * 60000; // chat.FreshNs
+const FRESH_MS = 10 * 60000; // chat.freshNs
 const TITLE = 'Confirm that it is you';
 
 export const noteProof = () => localStorage.setItem(PROVED, `${Date.now()}`);
