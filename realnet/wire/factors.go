@@ -16,12 +16,16 @@ var factorRows = []*callRow{
 	),
 	call(
 		func(c chat.RemoveFactor) *Call_RemoveFactor { return &Call_RemoveFactor{&RemoveFactor{Id: c.ID}} },
-		func(w *Call) (chat.RemoveFactor, error) { return chat.RemoveFactor{ID: w.GetRemoveFactor().GetId()}, nil },
+		func(w *Call) (chat.RemoveFactor, error) {
+			return chat.RemoveFactor{ID: w.GetRemoveFactor().GetId()}, nil
+		},
 		noTexts[chat.RemoveFactor],
 	),
 	call(
 		func(c chat.ResetFactors) *Call_ResetFactors { return &Call_ResetFactors{&ResetFactors{Name: c.Name}} },
-		func(w *Call) (chat.ResetFactors, error) { return chat.ResetFactors{Name: w.GetResetFactors().GetName()}, nil },
+		func(w *Call) (chat.ResetFactors, error) {
+			return chat.ResetFactors{Name: w.GetResetFactors().GetName()}, nil
+		},
 		func(c chat.ResetFactors) error { return text("name", c.Name) },
 	),
 	call(
