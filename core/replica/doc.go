@@ -145,7 +145,7 @@
 //
 // State: relays.
 //
-// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating, entryOf.
+// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating, entryOf, answer, needsNoRead.
 //
 // Uses: comparing, date, door, raft, resigning, role, room, store, turns.
 package replica
