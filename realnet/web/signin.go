@@ -118,6 +118,12 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
 		return
 	}
+	if call.GetWay() == wire.Way_WAY_PROVIDER {
+		select {
+		case <-time.After(h.companySignIns.wait(time.Now())):
+		case <-r.Context().Done():
+		}
+	}
 	reply := h.decide(r, call)
 	answer := object{}
 	_ = json.Unmarshal(replyJSON(reply), &answer) // it is an object

@@ -214,6 +214,8 @@ type handler struct {
 	matching   chan struct{} // for the matches of a search
 	converting chan struct{} // for large payloads of webhooks
 	drawing    chan struct{} // for QR codes
+
+	companySignIns signInSpacing
 }
 
 func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
