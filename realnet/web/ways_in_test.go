@@ -135,7 +135,7 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 	for method := range apiMethods {
 		requests[method] = "GET /api/" + method
 	}
-	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|this URL is not valid`)
+	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|E_NO_SUCH_HOOK|this URL is not valid`)
 	for name, request := range requests {
 		if request == "" {
 			continue
