@@ -114,6 +114,7 @@ func (s *State) setLimit(l limit, value string) Code {
 }
 
 // DescribeSettings lists the settings in force for people: those of Settings.Describe, then the limits.
+// Those that came after level Teams stand last, so the released ones keep their places.
 func (s *State) DescribeSettings() []Setting {
 	var list []Setting
 	for l := range limitCount {
@@ -124,7 +125,10 @@ func (s *State) DescribeSettings() []Setting {
 		}
 		list = append(list, d)
 	}
-	return slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s), teamNameSetting.describe(s)}, s.webPush.describe(), list)
+	list = slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s), teamNameSetting.describe(s)}, s.webPush.describe(), list)
+	level := func(d Setting) int { return int(max(Set{Name: d.Name}.info().Level, Teams)) }
+	slices.SortStableFunc(list, func(a, b Setting) int { return level(a) - level(b) })
+	return list
 }
 
 // LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a login

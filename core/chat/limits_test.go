@@ -53,8 +53,8 @@ func create(name string) ChangeRoom { return ChangeRoom{Op: CreateRoom, Room: Wh
 // Each limit takes the ends of its range and nothing beyond, is kept in the rows, and needs level Teams.
 func TestSetEveryLimit(t *testing.T) {
 	w, older := withLimits(t), withRooms(t)
-	first := len(DefaultSettings().Describe()) + 6 // and backup-recipient, the two texts, and those of Web Push
-	for i, s := range w.s.DescribeSettings()[first:] {
+	const first = 22 // as in 0.3: a script may find a setting by its place
+	for i, s := range w.s.DescribeSettings()[first:][:limitCount] {
 		least, most, _ := strings.Cut(s.Allowed, " to ")
 		for _, value := range []string{least, most, s.Value} {
 			equal(t, s.Name, w.operate(Set{s.Name, value}).Code, OK)

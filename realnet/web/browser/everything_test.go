@@ -229,7 +229,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	gil := c.terminal(program(t, "parley"))
 	gil.run("join", "--name", "gil", strings.TrimSpace(cy.run("invite", "--guest")))
 	cy.run("send", "#general", "The release party is for staff")
-	zoe.add("gil")
+	zoe.add("gil", "Add the guest")
 	gil.prints(`^`+renamed+` .*\n$`, "room", "list")
 	gil.run("send", renamed, text("Hello from the agency"))
 	bob.presses("Details")
@@ -411,10 +411,11 @@ func (p keyboardUser) selects(text string) {
 }
 
 // add makes somebody a member of the open room.
-func (p keyboardUser) add(name string) {
+func (p keyboardUser) add(name string, confirm ...string) {
 	p.t.Helper()
 	p.presses("Details", "Add people")
 	p.fill("name", name+"\r")
+	p.presses(confirm...)
 	p.sees("dialog button", "Remove")
 	p.keys(kb.Escape)
 }

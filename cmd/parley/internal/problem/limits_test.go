@@ -3,6 +3,7 @@ package problem
 import (
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,9 +21,11 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 	}
 	byCode := map[string]chat.Code{"max-blocked": chat.TooManyBlocked, "max-logins": "E_RATE"} // these have no label
 	settings := chat.DefaultSettings()
-	for _, s := range chat.New(settings).DescribeSettings()[len(settings.Describe()):] {
+	for _, s := range chat.New(settings).DescribeSettings() {
 		code, d := chat.TooManyRooms, Details{Label: s.Name + "=" + s.Value, Room: "#ops", Name: "bob"}
 		switch {
+		case slices.Contains(settings.Describe(), s):
+			continue
 		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient", strings.HasPrefix(s.Name, "push"): // its code is that of invites; no limits
 			continue
 		case byCode[s.Name] != "":
