@@ -116,7 +116,7 @@ async function pump() {
   if (box.device !== state.device) location.reload(); // another tab has signed in anew
   if (!sent) return;
   const reply = await call({ ...sent.call, ...(!sent.call.void && waiting.get(sent.id)?.passwords) });
-  await update((b) => Outbox.answer(b, sent, reply, Date.now()));
+  await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {}); // the timer asks again
 }
 
 export function startSender() {
