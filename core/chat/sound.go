@@ -31,6 +31,9 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 	case Send:
 		return Said{dev, c, time, date}, true
 	case Post:
+		if c.Command != "" {
+			return SaidIn(c.Carried(), dev, time, c.Date)
+		}
 		return Said{dev, Send{Body: c.Body}, time, c.Date}, true
 	case ImportMessage:
 		if c.Late.Update != 0 { // it has no numbers, only ordinals

@@ -229,3 +229,18 @@ func TestTheLogHasLostMessages(t *testing.T) {
 		}
 	})
 }
+
+// A bot's message whose row is lost comes back from the log, also if it was a command inside a post.
+func TestSoundFindsCarriedMessageInTheLog(t *testing.T) {
+	w := atNewest(t)
+	w.signup("ada")
+	w.operated(CreateBot{"ci", botHash}, OK)
+	post := Post{Hash: botHash, Date: 7, Command: string(EncodeCommand(Send{To: "ada", Body: "deployed"}))}
+	w.operated(post, OK)
+	w.flush()
+	said, _ := SaidIn(post, DeviceID{}, w.at.Time, w.at.Date)
+	rows, lost := Sound(Remains{Applied: w.at.Index, Said: map[uint64]Said{w.at.Index: said},
+		Rows: slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == messageTable })})
+	equal(t, "losses", len(lost), 0)
+	equal(t, "the row is as it was", slices.EqualFunc(stands(t, rows).rows(messageTable), w.store.rows(messageTable), sameRow), true)
+}
