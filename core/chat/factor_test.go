@@ -214,3 +214,16 @@ func TestThiefHasAddedAPasskey(t *testing.T) {
 	w.asAda("b", SignIn{}, signature, BadProof)
 	w.asAda("b", loginAda, nil, OK)
 }
+
+// A device that adds a required factor is not taken to be as old as the cluster when session-max is set later.
+func TestRequiredFactorDoesNotAgeADevice(t *testing.T) {
+	w := atNewest(t)
+	w.at.Time += 40 * dayNs
+	w.signup("ada")
+	w.operated(Set{"second-factor", "required"}, OK)
+	w.provePassword("ada")
+	w.asAda("ada", AddFactor{}, newApp(), OK)
+	w.operated(Set{"session-max", "30d"}, OK)
+	equal(t, "ended at once", len(w.s.Idle(w.at.Time)), 0)
+	equal(t, "ended after 30 days", len(w.s.Idle(w.at.Time+30*dayNs)), 1)
+}

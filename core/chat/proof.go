@@ -123,8 +123,8 @@ func (Prove) apply(s *State, x execution) {
 	if x.out.Result = a.refusal(x.at, cmp.Or(s.refuseProof(x, a), s.refuseLinking(a, way))); x.out.Result.Code != OK {
 		return
 	}
-	in, _ := s.signInOf(x.device)
-	if in.origin = s.originOf(x, a); s.refuseWay(a, way) == OK {
+	in, hasAge := s.signInOf(x.device)
+	if in.origin = s.originOf(x, a); !hasAge || s.refuseWay(a, way) == OK {
 		in.since = x.at.Time
 	}
 	s.signIns.put(s, in)

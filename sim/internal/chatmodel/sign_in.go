@@ -238,8 +238,8 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	if r := cmp.Or(m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way))); r.Code != chat.OK {
 		return r
 	}
-	if d.hasAge, d.proof = true, m.behind(a, p); m.refuseWay(a, p.Way) == chat.OK {
-		d.signedIn = m.at.Time
+	if d.proof = m.behind(a, p); !d.hasAge || m.refuseWay(a, p.Way) == chat.OK {
+		d.hasAge, d.signedIn = true, m.at.Time
 	}
 	m.spendProof(a, p)
 	return chat.Result{}
