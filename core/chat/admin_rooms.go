@@ -32,7 +32,7 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 	return list, false
 }
 
-// overview leaves one account out of the owners, unless that is nil.
+// overview describes a room. The account but, which may be nil, is left out of its owners.
 func (s *State) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
 	shown.Importing = r.importing

@@ -117,7 +117,7 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 	s.closeAll(bot.account, nil, DeviceClosed, x.out)
 }
 
-// noteHolder keeps who gets a bot's new token. What a bot gets, the holder of its own token gets.
+// noteHolder records who gets a bot's new token. If the caller is a bot too, that is whoever holds the caller's token.
 func (s *State) noteHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
 	if caller := s.program(x.by()); caller != nil {

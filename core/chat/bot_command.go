@@ -1,7 +1,5 @@
 package chat
 
-import "strings"
-
 // A bot can give some commands with its token alone, inside a Post. They run as if one of its devices had given them, but take no
 // lease and fence nobody. So any number of servers and devices can act for one bot at once.
 
@@ -57,24 +55,4 @@ func (s *State) WaitingFile(owner UID, key uint64) *File {
 		}
 	}
 	return nil
-}
-
-// ImportedNumbers returns the UID or ConversationID under which each of these ids of another system was imported. It checks no rights.
-func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
-	numbers := map[string]uint64{}
-	add := func(source string, number uint64) {
-		_, id, _ := strings.Cut(source, "/")
-		if id, _, _ = strings.Cut(id, "/"); ids[id] && numbers[id] == 0 {
-			numbers[id] = number
-		}
-	}
-	for _, a := range s.imports.accounts {
-		add(a.source, uint64(a.uid))
-	}
-	for _, c := range s.imports.conversations {
-		if r := s.roomByID(c.id); r == nil || !r.isDeleted() {
-			add(c.source, uint64(c.id))
-		}
-	}
-	return numbers
 }

@@ -89,7 +89,7 @@ func (a *account) putChoice(entry uint64, c Choice) {
 	}
 }
 
-// Choices lists those of an account, the oldest key first.
+// Choices lists the choices of an account, the oldest key first.
 func (s *State) Choices(uid UID) (list []Choice) {
 	for _, c := range s.byUID(uid).extras().choices {
 		list = append(list, c.Choice)

@@ -166,11 +166,7 @@ func blobColumns(names ...string) (list []row.Column) {
 var domainState = &table{
 	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
 	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, salvage: salvagedAtTeams((*State).loadDomain),
-	rows: func(s *State, each func(row.Row)) {
-		if r, ok := s.domainRow(rowKey{}); ok {
-			each(r)
-		}
-	},
+	rows: singleRow((*State).domainRow),
 }
 
 func (s *State) domainRow(rowKey) (row.Row, bool) {

@@ -72,8 +72,8 @@ func (r *reader) newFactor() NewFactor {
 	return NewFactor{r.text(), Passkey{r.text(), r.text(), r.text(), r.text()}, r.text()}
 }
 
-// factors are those of one account. While it has this value, its password alone is no way in. Only a salvage can leave it without
-// an app and a passkey.
+// factors holds the second factors of one account. An account that has this value cannot sign in with its password alone.
+// It has an app or a passkey, unless a salvage has lost them.
 type factors struct {
 	app      authenticator // zero: there is none
 	passkeys []*storedPasskey
@@ -105,7 +105,7 @@ func comparePasskey(k *storedPasskey, id uint64) int { return cmp.Compare(k.id, 
 
 func (a *account) hasFactors() bool { return a.extra != nil && a.extra.factors != nil }
 
-// factors gives them to be read.
+// factors returns a copy for reading. It is zero if the account has none.
 func (a *account) factors() factors {
 	if !a.hasFactors() {
 		return factors{}
@@ -117,7 +117,7 @@ func (f factors) count() uint64 { return bit(f.app.id != 0) + uint64(len(f.passk
 
 func (f factors) passkey(id uint64) *storedPasskey { return lookup(f.passkeys, id, comparePasskey) }
 
-// editFactors gives them to be changed.
+// editFactors returns an account's factors for a change, and has the next Flush write them.
 func (s *State) editFactors(a *account) *factors {
 	if !a.hasFactors() {
 		a.editExtras().factors = &factors{}
@@ -310,7 +310,7 @@ type FactorList struct {
 	Recovery int // codes that are unused
 }
 
-// Factors lists those of a living account.
+// Factors lists the second factors of a living account.
 func (s *State) Factors(uid UID) FactorList {
 	f := s.byUID(uid).factors()
 	l := FactorList{Recovery: len(f.recovery) / recoveryHashLen}
@@ -323,7 +323,7 @@ func (s *State) Factors(uid UID) FactorList {
 	return l
 }
 
-// HasPasskeys says whether any account has one.
+// HasPasskeys says whether any account has a passkey.
 func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 
 // describe adds what administrators see of an account's factors.

@@ -10,7 +10,7 @@ import (
 type AdjustImport struct {
 	Op   AdjustOp
 	Room ConversationID
-	User UID    // for the first three
+	User UID    // the member who is added or removed
 	Text string // the name, the topic, or which backup it was
 }
 

@@ -127,27 +127,43 @@ func (s *State) importedState(c *imported) ImportedState {
 	return state
 }
 
-// ImportedNames gives the names of the living accounts and the public rooms that were imported under some ids. An id is the second part
-// of a source such as "workspace/id". The first import of an id counts.
+// ImportedNames gives the names of the living accounts and the public rooms that were imported under some ids.
 func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	names := map[string]string{}
-	add := func(source, name string) {
-		_, id, _ := strings.Cut(source, "/")
-		if id, _, _ = strings.Cut(id, "/"); ids[id] && names[id] == "" {
-			names[id] = name
-		}
-	}
 	for _, known := range s.imports.accounts {
 		if a := s.byUID(known.uid); a.ended == 0 {
-			add(known.source, a.name)
+			addBySourceID(names, ids, known.source, a.name)
 		}
 	}
 	for _, c := range s.imports.conversations {
 		if r := s.roomByID(c.id); r != nil && !r.private && !r.archived {
-			add(c.source, r.name)
+			addBySourceID(names, ids, c.source, r.name)
 		}
 	}
 	return names
+}
+
+// ImportedNumbers gives the UID or ConversationID under which each of these ids was imported. It checks no rights.
+func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
+	numbers := map[string]uint64{}
+	for _, a := range s.imports.accounts {
+		addBySourceID(numbers, ids, a.source, uint64(a.uid))
+	}
+	for _, c := range s.imports.conversations {
+		if r := s.roomByID(c.id); r == nil || !r.isDeleted() {
+			addBySourceID(numbers, ids, c.source, uint64(c.id))
+		}
+	}
+	return numbers
+}
+
+// addBySourceID keeps v under the id in a source such as "workspace/id", if that id is wanted. The first import of an id counts.
+func addBySourceID[T any](found map[string]T, wanted map[string]bool, source string, v T) {
+	_, id, _ := strings.Cut(source, "/")
+	id, _, _ = strings.Cut(id, "/")
+	if _, has := found[id]; wanted[id] && !has {
+		found[id] = v
+	}
 }
 
 func (r *room) memberUIDs() (list []UID) {

@@ -17,7 +17,7 @@ import (
 //   - An edit or an erasure of an imported message ends the update. The importer then opens another, and reads again.
 //   - The leader holds back people's changes of activities while steps for their conversation are in its log (core/replica/relay.go).
 
-// update is the one that is open.
+// update says which update is open, and how far it has come.
 type update struct {
 	since uint64 // the position that has opened it; 0: none is open
 	steps uint64 // that are applied
@@ -66,7 +66,8 @@ func (s *State) updated(id ConversationID) *imported {
 	return s.imported(id)
 }
 
-// outdateUpdate follows a change to message seq, or with 0 to its conversation, that an importer must read before it goes on.
+// outdateUpdate ends the open update if message seq is an imported one, so that the importer reads it again. With seq 0, the whole
+// conversation has changed.
 func (s *State) outdateUpdate(id ConversationID, seq uint64) {
 	if c := s.updated(id); c != nil && (seq == 0 || c.has(seq)) {
 		s.endUpdate()
@@ -111,7 +112,7 @@ type LateImport struct {
 	Unpins    bool
 
 	Basis ImportBasis // the amended message, or the root of a reply unless this update has brought that
-	Shows bool        // open pages are to look at the conversation again
+	Shows bool        // the members get the conversation's new summary, so open pages load it again
 }
 
 func (l *LateImport) isZero() bool {
@@ -484,17 +485,15 @@ var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: tr
 
 var updateState = &table{
 	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
-	salvage: salvagedElsewhere, // it ends
-	rowAt:   func(s *State, _ rowKey) (row.Row, bool) { return s.imports.update.row(), s.imports.update.since != 0 },
-	rows: func(s *State, each func(row.Row)) {
-		if s.imports.update.since != 0 {
-			each(s.imports.update.row())
-		}
-	},
+	salvage: salvagedElsewhere, // a salvage ends the open update
+	rowAt:   (*State).updateRow, rows: singleRow((*State).updateRow),
 	loadRow: func(s *State, v []row.Value) error {
 		s.imports.update = update{uint64(v[1].Int), uint64(v[2].Int)}
 		return nil
 	},
 }
 
-func (u update) row() row.Row { return numberRow(updateTable, 0, u.since, u.steps) }
+func (s *State) updateRow(rowKey) (row.Row, bool) {
+	u := s.imports.update
+	return numberRow(updateTable, 0, u.since, u.steps), u.since != 0
+}

@@ -29,7 +29,9 @@ type Outcome struct {
 	RetentionChanged bool
 	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
 
-	Joined []UID // those who have the conversation from now on or changed (imports), or other guests in it (ChangeRoom), without an event
+	// Joined lists the accounts that get the conversation's new summary without an event. An import has brought or changed the
+	// conversation, or a guest has come or gone.
+	Joined []UID
 
 	said Message // what Message or Edited points at
 }

@@ -278,11 +278,7 @@ var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
 var providerState = &table{
 	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
 	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, salvage: salvagedAt(Upkeep, (*State).loadProvider),
-	rows: func(s *State, each func(row.Row)) {
-		if r, ok := s.providerRow(rowKey{}); ok {
-			each(r)
-		}
-	},
+	rows: singleRow((*State).providerRow),
 }
 
 func (s *State) providerRow(rowKey) (row.Row, bool) {

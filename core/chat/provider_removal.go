@@ -22,7 +22,7 @@ type RefreshToken struct {
 // RefreshNs is the time between the refreshes of one account.
 func (p Provider) RefreshNs() int64 { return cmp.Or(p.RefreshSec, 3600) * second }
 
-// RefreshTokens gives all that there are, by account.
+// RefreshTokens yields the refresh token of each linked account that has one, by uid.
 func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 	every := s.provider.RefreshNs()
 	for _, l := range s.links {

@@ -63,8 +63,8 @@ func (s *State) importedFront(id ConversationID) uint64 {
 	return 0
 }
 
-// WithImports adds to a list of the cluster time now an item for the imported messages of each conversation. dateMs is the date at
-// that time. With 0 it adds nothing.
+// WithImports takes the result of Aging(now), and adds an item ByDate for each conversation that has imported messages. dateMs is the
+// date at cluster time now. With 0 it adds nothing.
 func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
 	for _, a := range list {
 		if last := s.importedFront(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
@@ -128,11 +128,7 @@ var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later
 var calendarState = &table{
 	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
 	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, salvage: salvagedAt(Upkeep, (*State).loadCalendar),
-	rows: func(s *State, each func(row.Row)) {
-		if r, ok := s.calendarRow(rowKey{}); ok {
-			each(r)
-		}
-	},
+	rows: singleRow((*State).calendarRow),
 }
 
 func (s *State) calendarRow(rowKey) (row.Row, bool) {

@@ -95,8 +95,10 @@ func (s *State) setForTeam(at Stamp, id int, c Set) Code {
 	s.sharpenLastUses(at, next)
 	wasRequired := s.settings.RequireProvider
 	s.settings = next
-	for i := 0; next.RequireProvider && !wasRequired && i < len(s.byKey); i++ {
-		s.giveTimeToLink(at, s.byKey[i])
+	if next.RequireProvider && !wasRequired {
+		for _, a := range s.byKey {
+			s.giveTimeToLink(at, a)
+		}
 	}
 	s.beginAges(at)
 	s.touchRow(teamSettingTable, rowKey{uint64(id)})

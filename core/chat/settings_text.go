@@ -78,12 +78,7 @@ var textColumns = append(numberColumns("id"), row.Column{Name: "text", Kind: row
 func (t *textSetting) state() *table {
 	return &table{
 		Table: t.table, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
-		rowAt: t.row, loadRow: t.load, salvage: salvagedAt(t.level, t.load),
-		rows: func(s *State, each func(row.Row)) {
-			if r, ok := t.row(s, rowKey{}); ok {
-				each(r)
-			}
-		},
+		rowAt: t.row, rows: singleRow(t.row), loadRow: t.load, salvage: salvagedAt(t.level, t.load),
 	}
 }
 

@@ -21,7 +21,7 @@ type deviceSignIn struct {
 	origin
 }
 
-// signInOf gives a blank one with a free key if the device has none.
+// signInOf returns a device's sign-in. If none is stored, it returns a blank one with a free key.
 func (s *State) signInOf(d *device) (in deviceSignIn, found bool) {
 	in = deviceSignIn{account: d.owner.uid, device: d.id}
 	for _, other := range s.signIns.of(d.owner) {
@@ -95,14 +95,14 @@ func (s *State) restartAges(at Stamp, a *account) {
 	s.watchAges(a)
 }
 
-// giveTimeToLink follows a change that may have obliged an account to link. It needs a device for that.
+// giveTimeToLink restarts the ages of an account's devices if it must link from now on, because linking needs an open device.
 func (s *State) giveTimeToLink(at Stamp, a *account) {
 	if s.mustLink(a) && s.settings.SessionMaxSec == 0 {
 		s.restartAges(at, a)
 	}
 }
 
-// seenEveryNs is how exact a device's last use is.
+// seenEveryNs is how often a device's last use is stored.
 func (s *Settings) seenEveryNs() int64 {
 	if s.SessionIdleSec == 0 {
 		return seenNs
@@ -110,8 +110,8 @@ func (s *Settings) seenEveryNs() int64 {
 	return min(seenNs, int64(s.SessionIdleSec)*second/4)
 }
 
-// sharpenLastUses comes before the settings change. If last uses must become more exact, it takes the latest that each can have been,
-// so that no device ends early.
+// sharpenLastUses prepares for a shorter session-idle. A device's stored last use may lag by seenEveryNs, so each is moved forward by
+// that much. Otherwise a device that is in use could end at once.
 func (s *State) sharpenLastUses(at Stamp, next Settings) {
 	was := s.settings.seenEveryNs()
 	if next.seenEveryNs() >= was {

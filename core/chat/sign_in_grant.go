@@ -37,7 +37,7 @@ func (s *State) grantor(name string, kind Way, hash InviteHash, now int64) *acco
 	return nil
 }
 
-// endGrants ends those that an account's own devices have made.
+// endGrants ends an account's approval and its single-use password. An operator's rescue link stays.
 func (s *State) endGrants(a *account) {
 	s.grants.remove(s, grantKey(a.uid, ByApproval))
 	s.grants.remove(s, grantKey(a.uid, BySinglePassword))

@@ -35,15 +35,15 @@ type State struct {
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator
 	longestBody int      // see LongestBody; 0: MaxBody was never lowered
-	teamName    string   // see TeamName
 
-	contact string // see Contact
+	contact         string // see Contact
+	teamName        string // see TeamName
+	backupRecipient string // see BackupRecipient
 
-	backupRecipient string        // see BackupRecipient
-	resets          []*resetLink  // by account
-	ended           []endedDevice // by key, and so by time
-	domain          *Domain       // nil: none
-	files           files
+	resets []*resetLink  // by account
+	ended  []endedDevice // by key, and so by time
+	domain *Domain       // nil: none
+	files  files
 
 	webPush     WebPush
 	subscribers []*account // those who have a subscription, by uid
@@ -121,7 +121,8 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 	case info.From.Any(FromAdmins):
 		out.Result.Code = NotAdmin
 	}
-	login := info.FirstContact && info.WhenFenced                                          // a Login or a SignIn
+	// Only Login and SignIn have both flags.
+	login := info.FirstContact && info.WhenFenced
 	if d = s.devices[dev]; d != nil && !s.fenced(d) && !(login && out.Result.Code != OK) { // a Set may fence its caller
 		s.use(at, d)
 	}

@@ -25,9 +25,7 @@ var tables = []*table{
 	webPushState, notifySettingState, notifyLevelState, subscriptionState, alertState,
 	erasedState, erasedAccountState, erasureState, retentionState, removalState, referenceState, reportState, actionState,
 	programState, postState, importedAccountState, importedState, openThreadState,
-	choiceState, roomOptionState, quietDaysState, teamNameState,
-	calendarState,
-	backupRecipientState,
+	choiceState, roomOptionState, quietDaysState, teamNameState, calendarState, backupRecipientState,
 	continuedState, updateState, importNoteState, messageNoteState,
 	sharedMentionState, mentionSourceState,
 	providerState, providerLinkState, claimAddressState, signInGrantState, deviceSignInState,
@@ -93,6 +91,15 @@ func salvagedElsewhere(*mender, []row.Row) {}
 
 // checkedElsewhere is the check of rows that are checked with another table, or only when they are loaded.
 func checkedElsewhere(*State) error { return nil }
+
+// singleRow returns the rows function of a table that has at most one row, under the zero key.
+func singleRow(rowAt func(*State, rowKey) (row.Row, bool)) func(*State, func(row.Row)) {
+	return func(s *State, each func(row.Row)) {
+		if r, ok := rowAt(s, rowKey{}); ok {
+			each(r)
+		}
+	}
+}
 
 // rowKey is the key of a row whose key columns are one or two numbers.
 type rowKey [2]uint64

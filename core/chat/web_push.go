@@ -261,11 +261,7 @@ var webPushTable = &row.Table{
 var webPushState = &table{
 	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
 	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, salvage: salvagedAtTeams((*State).loadWebPush),
-	rows: func(s *State, each func(row.Row)) {
-		if r, ok := s.webPushRow(rowKey{}); ok {
-			each(r)
-		}
-	},
+	rows: singleRow((*State).webPushRow),
 }
 
 func (s *State) webPushRow(rowKey) (row.Row, bool) {

@@ -63,7 +63,8 @@ func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) ti
 	return ratePost(m, bot)
 }
 
-// overdraw takes a cell from a bucket even if that is empty, up to a burst for each server of a large cluster.
+// overdraw counts a command that some server has admitted against send-rate, even if the burst is used up. The debt is limited to one
+// burst for each server of a large cluster.
 func overdraw(m *Machine, now time.Duration, u usage) {
 	const servers = 9
 	if set := m.chat.Settings(); set.SendPerSec != 0 {

@@ -277,13 +277,10 @@ type Reply struct {
 	Reports *ReportList   // ListReports
 	Actions *ActionList   // ListActions
 
-	Hooks *HookList // ListHooks
-
-	Choices *ChoiceList // ListChoices
-
+	Hooks      *HookList        // ListHooks
+	Choices    *ChoiceList      // ListChoices
 	Belongings *chat.Belongings // ListBelongings
-
-	Factors *chat.FactorList // ListFactors
+	Factors    *chat.FactorList // ListFactors
 }
 
 // Page is a page of names in key order.
