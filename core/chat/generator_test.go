@@ -21,6 +21,7 @@ type generator struct {
 	leader testLeader
 	erases bool            // in bulk, too
 	said   map[uint64]Said // what the log has
+	raised uint64          // the entry that ended level Rooms
 
 	// What the next command is about:
 	who *account
@@ -40,7 +41,7 @@ func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 	g.raiseToRooms()
 	g.steps(draw(3) * 20)
 	g.internal(Raise{NewestLevel})
-	g.at.Level = NewestLevel
+	g.at.Level, g.raised = NewestLevel, g.at.Index
 	g.internal(SetPushKey{Key: testPushKey, Epoch: 1})
 	return g
 }

@@ -40,13 +40,22 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	g.want("the losses are as expected", slices.Equal(lost, []Lost{{What: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
 	for _, rows := range []store{g.store, whole.store} {
 		for key, r := range rows {
-			if !slices.Contains(but, r.Table) {
+			if g.outlivesSweep(r) {
+				g.want("values of "+key, len(whole.store[key].Values), 0)
+			} else if !slices.Contains(but, r.Table) {
 				g.want(key, whole.store[key].Values, g.store[key].Values)
 			}
 		}
 	}
 	g.want("the salvaged messages", whole.messages(), g.messages())
 	return whole
+}
+
+// outlivesSweep says that a row logs an edit from below level Teams, of a message that is swept. Such an edit has no reference, so a
+// sweep finds only a message's last one. The row has no text, and Sound drops it.
+func (g *generator) outlivesSweep(r row.Row) bool {
+	return r.Table == editLogTable && uint64(r.Values[0].Int) < g.raised &&
+		uint64(r.Values[3].Int) <= g.s.threadOf(ConversationID(r.Values[2].Int)).erasedPart().swept
 }
 
 // A whole store comes back from Sound as it was. Of a damaged one, all threads, lists, alerts and activities can be read, and agree with
