@@ -220,7 +220,7 @@ func (s *GatewaySession) deliverShort() {
 	}
 	defer s.writing.Unlock()
 	defer c.out.sent()
-	frames, all := c.out.takeShort()
+	frames, all := c.out.takeShort(writerBytes)
 	if !all {
 		c.out.signal()
 	}

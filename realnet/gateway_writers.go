@@ -11,6 +11,9 @@ type frameWriters struct {
 	closed bool
 }
 
+// writerBytes is the most that a writer takes from one outbox. Several messages of the longest default size fit.
+const writerBytes = 64 << 10
+
 func (w *frameWriters) add(s *GatewaySession) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

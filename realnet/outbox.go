@@ -99,10 +99,10 @@ func (o *outbox) takeUrgent() (urgent bool) {
 
 // takeShort gives what is waiting to who must not wait: at most one frame, as gRPC may have a second one wait, and no long
 // one. Not ok: there is more.
-func (o *outbox) takeShort() (frames []outFrame, ok bool) {
+func (o *outbox) takeShort(mostBytes int) (frames []outFrame, ok bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.frames) > 1 || o.long > 0 || o.pushed+o.owed > wire.AtOnce {
+	if len(o.frames) > 1 || o.long > 0 || o.pushed+o.owed > mostBytes {
 		return nil, false
 	}
 	return o.takeAll(), true

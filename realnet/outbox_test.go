@@ -13,20 +13,20 @@ func TestTheLoopTakesOneShortFrameAtMost(t *testing.T) {
 	for range frameParts {
 		o.attached(&wire.Attached{})
 	}
-	if frames, ok := o.takeShort(); !ok || len(frames) != 1 {
+	if frames, ok := o.takeShort(wire.AtOnce); !ok || len(frames) != 1 {
 		t.Errorf("%d frames are taken, ok %t, want the one that there is", len(frames), ok)
 	}
 	for range frameParts + 1 {
 		o.attached(&wire.Attached{})
 	}
-	if frames, ok := o.takeShort(); ok || len(frames) != 0 {
+	if frames, ok := o.takeShort(wire.AtOnce); ok || len(frames) != 0 {
 		t.Errorf("%d of two frames are taken, ok %t", len(frames), ok)
 	}
 	if frames := o.take(); len(frames) != 2 {
 		t.Errorf("%d frames are left, want both", len(frames))
 	}
 	o.push(&wire.Push{Message: &wire.Message{Body: make([]byte, wire.AtOnce)}}, true)
-	if frames, ok := o.takeShort(); ok || len(frames) != 0 {
+	if frames, ok := o.takeShort(wire.AtOnce); ok || len(frames) != 0 {
 		t.Errorf("a long frame is taken")
 	}
 }

@@ -264,6 +264,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
+		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members
 		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.of(s.home.ID))}
 		cfg.Moved = cfg.Self.Address != s.home.Birth.Address(s.home.ID)
 		s.boot = rec.Boot

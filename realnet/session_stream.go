@@ -118,7 +118,7 @@ func (c *streamSession) sendNow() bool {
 		return false
 	}
 	defer c.writing.Unlock()
-	frames, all := c.out.takeShort()
+	frames, all := c.out.takeShort(wire.AtOnce)
 	if err := c.sendAll(frames); err != nil {
 		c.finish(err)
 	}

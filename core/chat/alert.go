@@ -101,12 +101,21 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 	if msg.Placement != InConversation {
 		alert.Root, thread = msg.ReplyTo, &out.Activity.activity.threadOfReplies
 	}
+	var accounts []UID
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
 		alert.Reasons = Reasons{InRoom: v.inRoom(), Mentioned: v.isMentioned(msg), Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread}
 		if v.viewer.uid != msg.Author && !msg.Notice && s.wants(v.viewer, &alert) {
 			s.addAlert(v.viewer, alert)
+			accounts = append(accounts, v.viewer.uid)
 		}
+	}
+	if len(accounts) > 1 && s.level >= Upkeep {
+		slices.Sort(accounts)
+		s.shareAlert(msg.Index, accounts)
+	}
+	for _, uid := range accounts {
+		s.touchAlert(s.byUID(uid), msg.Index)
 	}
 }
 
@@ -133,7 +142,6 @@ func (s *State) addAlert(a *account, alert Alert) {
 	}
 	n.alerts = append(n.alerts, alert)
 	s.alertCount++
-	s.touchAlert(a, alert.Message)
 }
 
 // leastNeeded chooses the message that goes from a full list: the first that has a newer one in its conversation, if there is one.
@@ -197,16 +205,20 @@ func (s *State) dropSettledAlerts(a *account) {
 func (s *State) dropAlert(a *account, message uint64) {
 	n := a.notifying()
 	n.alerts = without(n.alerts, message, compareAlert)
+	s.alertDropped(a, message)
+}
+
+func (s *State) alertDropped(a *account, message uint64) {
 	s.alertCount--
 	s.touchAlert(a, message)
+	s.unshareAlert(a.uid, message)
 }
 
 func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
 	n, kept := a.notifying(), 0
 	for i := range n.alerts {
 		if alert := &n.alerts[i]; drops(alert) {
-			s.touchAlert(a, alert.Message)
-			s.alertCount--
+			s.alertDropped(a, alert.Message)
 		} else {
 			n.alerts[kept], kept = *alert, kept+1
 		}
@@ -227,10 +239,14 @@ func (a *account) alert(message uint64) *Alert {
 }
 
 func (s *State) touchAlert(a *account, message uint64) {
-	s.touchRow(alertTable, rowKey{message, uint64(a.uid)})
+	if s.sharedAlert(message) != nil {
+		s.touchRow(sharedAlertTable, rowKey{message})
+	} else {
+		s.touchRow(alertTable, rowKey{message, uint64(a.uid)})
+	}
 }
 
-// alertTable is sorted by message, so that the rows of an @channel lie together on the disk.
+// alertTable has the alerts that are not shared: see alert_shared.go.
 var alertTable = &row.Table{
 	Name: "alert", Key: 2, Hot: true, Later: true,
 	Columns: numberColumns("message", "account", "time", "conversation", "seq", "root", "author", "mentioned", "followed", "in_thread"),
@@ -249,7 +265,9 @@ var alertState = &table{
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.subscribers {
 			for _, alert := range a.notifying().alerts {
-				each(alert.row(a.uid))
+				if s.sharedAlert(alert.Message) == nil {
+					each(alert.row(a.uid))
+				}
 			}
 		}
 	},
@@ -274,10 +292,14 @@ func (s *State) loadAlert(v []row.Value) error {
 	return nil
 }
 
-// alerts keeps those whose messages stand, because the leader reads them.
 func (m *mender) alerts(rows []row.Row) {
-	salvagedAtTeams((*State).loadAlert)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		msg := m.standing(uint64(r.Values[0].Int))
-		return msg == nil || msg.Unsent() || msg.Conversation != ConversationID(r.Values[3].Int) || msg.Seq != uint64(r.Values[4].Int)
-	}))
+	salvagedAtTeams((*State).loadAlert)(m, m.standingAlerts(rows, 3))
+}
+
+// standingAlerts keeps the rows whose messages stand, because the leader reads them. The message's number follows the column of its conversation.
+func (m *mender) standingAlerts(rows []row.Row, conversation int) []row.Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+		msg, v := m.standing(uint64(r.Values[0].Int)), r.Values[conversation:]
+		return msg == nil || msg.Unsent() || msg.Conversation != ConversationID(v[0].Int) || msg.Seq != uint64(v[1].Int)
+	})
 }

@@ -74,7 +74,7 @@
 //
 // Notifications: subscriptions, and the messages that wait for them. They may read accounts, rooms, messages and activities.
 //
-//	web_push.go subscription.go notify_settings.go quiet_days.go alert.go
+//	web_push.go subscription.go notify_settings.go quiet_days.go alert.go alert_shared.go
 //
 // Erasure: removals, reports, retention and the sweeps. It may use every part that keeps something of a message.
 //

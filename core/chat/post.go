@@ -116,6 +116,23 @@ func (p *program) payer() UID {
 	return p.maker | dayOfHooks
 }
 
+// PostReach returns whom a post counts against, and how many members its room has.
+func (s *State) PostReach(c *Post) (payer UID, members int) {
+	p, to := s.programs.byHash[c.Hash], Where{Name: c.To}
+	switch {
+	case p == nil:
+		return 0, 0
+	case p.room != 0:
+		to = Where{ID: p.room}
+	case c.Command != "":
+		to = InfoOf(c.Carried()).In
+	}
+	if r := s.room(to); r != nil {
+		members = len(r.members)
+	}
+	return p.payer(), members
+}
+
 func (s *State) sendPost(x execution, p *program, c *Post) {
 	out := x.out
 	if r := s.roomByID(p.room); r == nil {

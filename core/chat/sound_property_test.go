@@ -110,7 +110,7 @@ func (g *generator) wantReadable(left []row.Row) {
 		_, entry := Listed(r)
 		g.want("the message of "+storeKey(r)+" is there", there[entry], true)
 	}
-	for _, r := range rows[alertTable] {
+	for _, r := range slices.Concat(rows[alertTable], rows[sharedAlertTable]) {
 		g.want("the message of "+storeKey(r)+" is there", there[uint64(r.Values[0].Int)], true)
 	}
 	for id, list := range messages {

@@ -49,6 +49,8 @@ type State struct {
 	subscribers []*account // those who have a subscription, by uid
 	alertCount  int        // of all of them
 
+	sharedAlerts []*sharedAlert // by message
+
 	erasure erasure
 	reports []*report // the open ones, by position
 

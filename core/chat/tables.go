@@ -30,6 +30,7 @@ var tables = []*table{
 	sharedMentionState, mentionSourceState,
 	providerState, providerLinkState, claimAddressState, signInGrantState, deviceSignInState,
 	factorState, passkeyState,
+	sharedAlertState,
 }
 
 // Tables lists the row kinds of the chat.

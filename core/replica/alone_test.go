@@ -42,6 +42,8 @@ type alone struct {
 	answers int // bytes: Config.AnswerBytes
 	share   int // Config.Share
 
+	broadcast int // Config.BroadcastBytes
+
 	slowRows bool          // a save with rows is not done for now …
 	unsaved  *replica.Save // … but kept
 
@@ -78,7 +80,8 @@ func (a *alone) open() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share}
+	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
+		BroadcastBytes: a.broadcast}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -87,7 +87,7 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	for i := range m.door.batch {
 		inLine += int(flag(m.door.batch[i].post != nil))
 	}
-	if inLine >= maxRelays {
+	if inLine >= maxRelays || !m.pacePost(post) {
 		return
 	}
 	if !rs.isOwn(post) {

@@ -48,6 +48,8 @@ type Config struct {
 	PurgeAfter time.Duration // the log keeps an erased text for one to two times so long, 0: 2 minutes
 
 	BusyDelay time.Duration // is added to EffectDelay after a batch with DigestEvery/4 hot rows or more, such as large rooms make
+
+	BroadcastBytes int // that one message of send-rate may deliver to the members of a room: see broadcast.go. 0: any
 }
 
 func (c Config) withDefaults() Config {

@@ -22,7 +22,7 @@
 // Nothing is refused for what the state says before a read index has shown that the state is the present one.
 //
 //   - door.go, callers.go: admission, and who waits for which entry.
-//   - password.go, guess.go, reset.go, rate.go: passwords, and the limits on guesses and floods.
+//   - password.go, guess.go, reset.go, rate.go, broadcast.go: passwords, and the limits on guesses and floods.
 //   - proof.go, factors.go: proofs beside a password, or in its place.
 //   - evidence.go, own_count.go: what the leader reads from the store for a command.
 //   - operator.go: the commands of operators.

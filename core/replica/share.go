@@ -32,6 +32,7 @@ const (
 	testingPush
 	markingThreads
 	postingAnywhere // the commands of a bot in the log. This bucket goes by cluster time
+	broadcasting
 )
 
 type lastRequest struct {

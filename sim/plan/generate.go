@@ -36,6 +36,9 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	if d.Roll(planPurpose, HashText("busy")).Ppm(250_000) { // as in production
 		p.Knobs.BusyDelay, p.Knobs.SlowSave = 4*p.Knobs.Effects, Span(time.Second)
 	}
+	if d.Roll(planPurpose, HashText("broadcasts")).Ppm(250_000) {
+		p.Knobs.BroadcastBytes = 512
+	}
 	if d.Roll(planPurpose, HashText("keep away")).Ppm(250_000) {
 		p.Knobs.KeepAway = Span(time.Second)
 	}

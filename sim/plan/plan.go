@@ -96,6 +96,8 @@ type Knobs struct {
 	SlowSave  Span `json:"slow_save,omitempty"`  // a leader hands over for its disk after so long at the earliest
 
 	Distant bool `json:"distant,omitempty"` // servers have raft.Config.EagerReads and GiveWay, as in production
+
+	BroadcastBytes int `json:"broadcast_bytes,omitempty"` // as in replica.Config. It is so low that a room of three counts as large
 }
 
 // Op is one thing that a client does when it has done the one before.

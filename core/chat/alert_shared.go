@@ -1,0 +1,92 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+
+	"parley/core/row"
+)
+
+// From level Upkeep on, the alerts of a message that notifies several accounts are stored as one row. In memory each account has its own.
+
+// sharedAlert names the accounts that still have an alert for such a message. It goes with the last of them.
+type sharedAlert struct {
+	message  uint64
+	accounts []UID // rising
+}
+
+func compareShared(shared *sharedAlert, message uint64) int {
+	return cmp.Compare(shared.message, message)
+}
+
+func (s *State) sharedAlert(message uint64) *sharedAlert {
+	return lookup(s.sharedAlerts, message, compareShared)
+}
+
+func (s *State) shareAlert(message uint64, accounts []UID) {
+	s.sharedAlerts = insert(s.sharedAlerts, &sharedAlert{message, accounts}, message, compareShared)
+}
+
+// unshareAlert is for an account whose alert has gone.
+func (s *State) unshareAlert(uid UID, message uint64) {
+	if shared := s.sharedAlert(message); shared != nil {
+		if shared.accounts = without(shared.accounts, uid, cmp.Compare); len(shared.accounts) == 0 {
+			s.sharedAlerts = without(s.sharedAlerts, message, compareShared)
+		}
+	}
+}
+
+// Each account stands in "accounts" as four times its uid, plus 2 if the message mentions it, plus 1 if it follows the thread.
+var sharedAlertTable = &row.Table{
+	Name: "shared_alert", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("message", "time", "conversation", "seq", "root", "author", "in_thread"), blobColumns("accounts")...),
+}
+
+var sharedAlertState = &table{
+	Table: sharedAlertTable, salvage: (*mender).sharedAlerts,
+	loadRow: (*State).loadSharedAlert, check: checkedElsewhere, // when they are made or loaded
+	forget: outlivesAccounts, // alertState takes the account out
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if shared := s.sharedAlert(key[0]); shared != nil {
+			return s.sharedAlertRow(shared), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, shared := range s.sharedAlerts {
+			each(s.sharedAlertRow(shared))
+		}
+	},
+}
+
+func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
+	var alert *Alert
+	list := make([]uint64, len(shared.accounts))
+	for i, uid := range shared.accounts {
+		alert = s.byUID(uid).alert(shared.message)
+		list[i] = uint64(uid)<<2 | bit(alert.Reasons.Mentioned)<<1 | bit(alert.Reasons.Followed)
+	}
+	r := numberRow(sharedAlertTable, alert.Message, uint64(alert.Time), uint64(alert.Conversation), alert.Seq, alert.Root, uint64(alert.Author), bit(alert.Reasons.InThread))
+	return withTexts(r, string(setOf(list, len(list))))
+}
+
+// loadSharedAlert leaves out the accounts that cannot have the alert. Load notices that, because the row then differs.
+func (s *State) loadSharedAlert(v []row.Value) error {
+	alert := Alert{Message: uint64(v[0].Int), Time: v[1].Int, Conversation: ConversationID(v[2].Int), Seq: uint64(v[3].Int), Root: uint64(v[4].Int), Author: UID(v[5].Int)}
+	var accounts []UID
+	for _, n := range numberSet(v[7].Str).list() {
+		alert.Reasons = Reasons{Mentioned: n&2 != 0, Followed: n&1 != 0, InThread: v[6].Int != 0}
+		if uid := UID(n >> 2); s.loadAlert(alert.row(uid).Values) == nil {
+			accounts = insert(accounts, uid, uid, cmp.Compare)
+		}
+	}
+	if len(accounts) == 0 {
+		return fmt.Errorf("nobody can wait for message %d of conversation %d", alert.Seq, alert.Conversation)
+	}
+	s.shareAlert(alert.Message, accounts)
+	return nil
+}
+
+func (m *mender) sharedAlerts(rows []row.Row) {
+	salvagedAt(Upkeep, (*State).loadSharedAlert)(m, m.standingAlerts(rows, 2))
+}

@@ -1,0 +1,65 @@
+package replica_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// inLargeRoom is a team at the default send-rate, for which the two members of #general count as 1,000 do in production.
+func inLargeRoom(t *testing.T) (a *alone, ada, bob *person) {
+	a, people := inTeam(t, "ada", "bob")
+	a.operator(chat.Set{Name: "send-rate", Value: "5"})
+	_ = a.store.Close()
+	a.broadcast = 2 * 4096
+	a.open()
+	return a, people[0], people[1]
+}
+
+// In a large room an account keeps its send-rate for short messages, but has no burst. Longer messages are further apart.
+func TestBroadcastsAreSpaced(t *testing.T) {
+	for bytes, pause := range map[int]time.Duration{1: 200 * time.Millisecond, 16384: time.Second} {
+		a, ada, bob := inLargeRoom(t)
+		send, began := chat.Send{To: chat.General, Body: strings.Repeat("x", bytes)}, a.now
+		a.apply(ada, send)
+		for range 30 {
+			a.want(a.do(ada, send), session.NotApplied, string(replica.Busy)) // these leave the burst to the direct message
+		}
+		a.apply(ada, chat.Send{To: "bob", Body: "does not wait"})
+		a.apply(bob, send)
+		for range 10 {
+			a.wait(time.Duration(a.do(ada, send).AfterMs+1) * time.Millisecond)
+			a.apply(ada, send)
+		}
+		want(t, "time for ten more", (a.now - began).Round(10*time.Millisecond), 10*pause-100*time.Millisecond)
+
+		a.operator(chat.Set{Name: "send-rate", Value: "0"})
+		a.apply(ada, send)
+		a.apply(ada, send)
+	}
+}
+
+// The posts of webhooks and bots wait instead of failing, and more webhooks gain their maker nothing.
+func TestPostsToLargeRoomAreSpaced(t *testing.T) {
+	a, ada, _ := inLargeRoom(t)
+	for i, name := range []string{"one", "two"} {
+		a.operator(chat.SetRole{Name: "ada", Admin: true})
+		a.apply(ada, chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: name, Hash: chat.InviteHash{byte(i + 1)}})
+		a.wait(time.Second)
+	}
+	a.operator(chat.CreateBot{Name: "ci", Hash: chat.InviteHash{3}})
+	a.call(replica.Call{Query: replica.Post{Hash: chat.InviteHash{3}, Key: chat.PostKey{9}, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}}}})
+	a.wait(time.Second)
+	for i, hash := range []byte{1, 2, 3, 3} {
+		post, before := replica.Post{Hash: chat.InviteHash{hash}, Key: chat.PostKey{byte(i + 1)}, Body: "down"}, a.now
+		if hash == 3 {
+			post.Body, post.Command = "", chat.Send{To: chat.General, Body: "up"}
+		}
+		a.want(a.call(replica.Call{Query: post}), session.Applied, "")
+		want(t, "it has waited", a.now > before, i%2 == 1)
+	}
+}
