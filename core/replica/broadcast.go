@@ -35,6 +35,7 @@ func (d *door) awaitPause(now time.Duration, uid chat.UID) time.Duration {
 // beginPause is for a broadcast that has passed.
 func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) {
 	d.spend(now, usage{uid, broadcasting}, pause, 2+int(broadcastSlack/pause))
+	d.broadcastUntil = max(d.broadcastUntil, d.rates[usage{uid, broadcasting}])
 }
 
 // paceCommand says why and how long a device's command must wait; 0 lets it pass. One that waits uses up neither limit.

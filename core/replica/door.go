@@ -25,6 +25,8 @@ type door struct {
 	rates   map[usage]time.Duration // when the account's bucket will be full again
 	origins map[string]contacts     // the same for first contacts, by address
 	guesses map[guesser]guessed     // the same for wrong passwords
+
+	broadcastUntil time.Duration // when the last pause after a broadcast ends
 }
 
 type held struct {

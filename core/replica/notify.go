@@ -104,6 +104,14 @@ func (n *notifier) deadline(m *Machine) time.Duration {
 
 func (n *notifier) soon(at time.Duration) { n.lookAt = min(n.lookAt, at) }
 
+// nextRound is when to go on with notifications that are due. They yield to broadcasts, which need the same processors.
+func nextRound(m *Machine) time.Duration {
+	if m.now < m.door.broadcastUntil {
+		return m.now + 5*lookAgain
+	}
+	return m.now + lookAgain
+}
+
 // tend makes a round through all subscriptions, if one is due.
 func (n *notifier) tend(m *Machine, now time.Duration, out *Output) {
 	if now < n.deadline(m) {
@@ -150,7 +158,7 @@ func (n *notifier) serveSubscription(m *Machine, uid chat.UID, sub *chat.Subscri
 		t.request = n.startNotification(m, uid, sub, content, t.short, nil, out)
 		n.next = uid + 1
 		if service.begun++; service.begun == maxInRound {
-			n.soon(m.now + lookAgain)
+			n.soon(nextRound(m))
 		}
 	}
 }
@@ -238,7 +246,7 @@ func (n *notifier) done(m *Machine, in NotificationDone, out *Output) {
 	if i, found := slices.BinarySearchFunc(n.targets, r.subscription, compareTarget); found && n.targets[i].request == r.id {
 		n.targets[i].take(&r, &in, m.now)
 	}
-	n.soon(m.now + lookAgain)
+	n.soon(nextRound(m))
 }
 
 // take notes what has come of a target's request.

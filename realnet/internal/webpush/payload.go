@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sort"
 	"strings"
+	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -110,7 +111,7 @@ func wording(c replica.Content) (title, body string) {
 	} else if chat.IsGroup(c.Room) {
 		title += " in " + name(strings.ReplaceAll(c.Room, ",", ", "))
 	}
-	body = readable(withoutMarks(c.Text))
+	body = plainText(c.Text)
 	switch {
 	case body == "" && c.Messages > 1:
 		body = count(c.Messages, "new message")
@@ -120,6 +121,18 @@ func wording(c replica.Content) (title, body string) {
 		title += fmt.Sprintf(" (%d new)", c.Messages)
 	}
 	return title, body
+}
+
+// lastText holds a message and its plain text. The notifications of an @channel follow each other, and parsing costs more than encrypting.
+var lastText atomic.Pointer[[2]string]
+
+func plainText(message string) string {
+	last := lastText.Load()
+	if last == nil || last[0] != message {
+		last = &[2]string{message, readable(withoutMarks(message))}
+		lastText.Store(last)
+	}
+	return last[1]
 }
 
 func count(n int, noun string) string {
@@ -164,10 +177,12 @@ func readable(s string) string {
 // shorten returns s, or its beginning and an ellipsis, so that it takes at most limit bytes in JSON. It asks the encoder, because
 // an escaped character takes up to six bytes. s is valid UTF-8, and limit has room for the ellipsis.
 func shorten(s string, limit int) string {
-	fits := func(s string) bool { return len(marshal(s))-len(`""`) <= limit }
-	if fits(s) {
+	size := func(s string) int { return len(marshal(s)) - len(`""`) }
+	escapes := size(s) - len(s)
+	if len(s)+escapes <= limit {
 		return s
 	}
+	fits := func(part string) bool { return len(part)+escapes <= limit || size(part) <= limit }
 	tooLong := sort.Search(min(len(s), limit), func(i int) bool { return !fits(s[:runeStart(s, i)] + ellipsis) })
 	return s[:characterStart(s, runeStart(s, tooLong-1))] + ellipsis
 }
