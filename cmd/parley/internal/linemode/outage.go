@@ -1,8 +1,12 @@
 package linemode
 
 import (
+	"maps"
+	"slices"
 	"time"
 
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/render"
 	"parley/realnet/client"
 )
 
@@ -38,4 +42,62 @@ func (o *outage) lasts() []string {
 	say := o.held
 	o.told, o.held = o.told || len(say) > 0, nil
 	return say
+}
+
+// learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
+func (m *shell) learnNames() {
+	m.news = m.Link.Events()
+	link := m.Link
+	go func() {
+		names := map[string]string{}
+		for _, s := range link.Status(m.ctx) {
+			if s.Err == nil {
+				names[s.Address] = format.Node(s.Node)
+			}
+		}
+		m.tasks.post(func() { maps.Copy(m.nodes, names) })
+	}()
+}
+
+func (m *shell) called(server string) string {
+	if name := m.nodes[server]; name != "" {
+		return name
+	}
+	return server
+}
+
+// heard is news of the connection.
+func (m *shell) heard(n client.Note) {
+	if m.TellOutdated(n) {
+		return
+	}
+	if n.Kind == client.WentBack {
+		m.WentBack()
+	}
+	if n.Kind == client.Restored || n.Kind == client.WentBack {
+		m.restored()
+	}
+	n.Server = m.called(n.Server)
+	n.Trying = slices.Clone(n.Trying)
+	for i, server := range n.Trying {
+		n.Trying[i] = m.called(server)
+	}
+	text, object := render.ConnectionLine(n), render.ConnectionObject(n)
+	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
+		text += "; " + hint
+	}
+	switch {
+	case n.Kind == client.FeedRefused:
+		m.FeedRefused(n)
+	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
+		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
+	case m.Settings.JSON && object != nil:
+		render.PrintJSON(m.Stdout, object)
+	case !m.Settings.JSON && text != "" && m.dialogue.me != "":
+		say, wait := m.outage.heard(n, text)
+		m.tell(say...)
+		if wait {
+			time.AfterFunc(outageLasts, func() { m.tasks.post(func() { m.tell(m.outage.lasts()...) }) })
+		}
+	}
 }

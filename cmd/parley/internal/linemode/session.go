@@ -3,15 +3,18 @@ package linemode
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"time"
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet/client"
 )
 
@@ -290,4 +293,29 @@ func (m *shell) restored() {
 			})
 		}()
 	}
+}
+
+// sessionOver ends what was going on for this device: the feed said so.
+func (m *shell) sessionOver(ended *client.FeedEndedError) error {
+	over := feedOver{why: client.WhyText(ended.Why, ended.By)}
+	switch ended.Why {
+	case replica.OtherHistory:
+		return problem.Refusal(0, "E_OTHER_HISTORY", problem.Details{})
+	case replica.TakenOver, replica.Fenced:
+		over.name = m.Profile.Device.Account
+		m.Profile.Device.Over = true
+		if err := m.Profile.Save(); err != nil {
+			return err
+		}
+	default:
+		forget := m.ForgetEnded
+		if ended.Why == replica.AccountDeleted {
+			forget = m.Session.Forget
+		}
+		if err := forget(); err != nil {
+			return fmt.Errorf("leave: %w", err)
+		}
+	}
+	m.step(over)
+	return nil
 }

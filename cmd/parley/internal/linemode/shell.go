@@ -1,26 +1,20 @@
 package linemode
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/realnet/client"
 )
 
@@ -406,204 +400,10 @@ func (m *shell) used() {
 	}
 }
 
-// post sends a message. Its answer comes whenever it comes.
-func (m *shell) post(l pendingSend, r client.Request) {
-	r.Timeout = m.Timeout
-	device := m.Profile.Device // the answer may come after its end
-	r.Done = func(o client.Outcome) {
-		m.tasks.post(func() {
-			m.keepIfEnded(device, l, o)
-			m.answered(l, o)
-		})
-	}
-	m.Link.Start(r)
-	after := slowAfter
-	if m.dialogue.terminal {
-		after = slowAfterAtTerminal
-	}
-	if !m.script {
-		time.AfterFunc(m.Settings.Scaled(after), func() { m.tasks.post(func() { m.step(sendSlow{l.id}) }) })
-	}
-}
-
-func (m *shell) answered(l pendingSend, o client.Outcome) {
-	err := problem.OfOutcome(o, problem.Details{Name: l.to})
-	if err == nil {
-		m.Warn("the message was sent, but its receipt is not kept", m.Profile.KeepReceipt(l.command(), o.Reply))
-	}
-	for i := 0; o.Err == nil && err != nil && m.Link != nil && i < len(l.files); i++ { // it was refused
-		m.Link.Start(client.Request{Command: chat.DropFile{File: l.files[i].ID}})
-	}
-	m.step(sendDone{l.id, o.Reply, err})
-	var p *problem.Error
-	if errors.As(err, &p) && m.dialogue.me != "" {
-		switch p.Code { // the feed will say so too, perhaps much later
-		case "E_FENCED":
-			m.feedFailed(&client.FeedEndedError{Why: replica.Fenced})
-		case "E_NO_SESSION":
-			m.feedFailed(&client.FeedEndedError{Why: replica.NoSession})
-		}
-	}
-}
-
-// lookUp answers the commands that only look.
-func (m *shell) lookUp(ctx context.Context, a Action) input {
-	var acts []Action
-	add := func(text string, object any) { acts = append(acts, say{text: text, object: object}) }
-	var told *past
-	var err error
-	switch a := a.(type) {
-	case showNames:
-		err = m.Names(ctx, replica.List{Prefix: a.prefix}, 0, func(name string) error {
-			add(safe.Text(name), render.AccountJSON{V: 1, T: "account", Name: name})
-			return nil
-		})
-	case showPast:
-		var list []event.Event
-		var begins string
-		if list, begins, err = m.History(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().People}, a.limit); begins != "" {
-			acts = append(acts, note{begins})
-		}
-		if err == nil && (len(list) > 0 || begins == "") {
-			told = &past{a.with, list}
-		}
-	case showOutbox:
-		for _, line := range m.Link.Pending() {
-			add(render.PendingLine(line), render.PendingObject(line, "pending"))
-		}
-	case showStatus:
-		for _, s := range m.Link.Status(ctx) {
-			add(render.StatusLine(&s), render.StatusObject(&s))
-		}
-	}
-	return workDone{acts, told, err}
-}
-
-// who asks who is called name, and what was said last. Whoever types does not wait long for servers: a
-// message can.
-func (m *shell) who(ctx context.Context, name string, recall bool) met {
-	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(slowAfter))
-	defer cancel()
-	q := replica.History{With: name, Latest: true, Limit: 5}
-	reply, err := m.Ask(ctx, q)
-	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Placement == chat.InThread }) {
-		q.WithoutReplies = true // not at first: an older server would refuse it
-		reply, err = m.Ask(ctx, q)
-	}
-	out := met{name: name, err: m.ExplainClosed(ctx, name, err)}
-	switch {
-	case err != nil:
-		if p := problem.From(err); p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(name) {
-			var others []string
-			m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPage, func(other string) error {
-				others = append(others, other)
-				return nil
-			})
-			out.like = problem.Similar(name, others)
-		}
-		return out
-	case reply.Thread == nil:
-		return out
-	case recall:
-		out.past = m.PageEvents(reply)
-		m.AddQuotes(ctx, out.past)
-	}
-	if chat.IsGroup(name) { // it has neither id nor name before its first message
-		out.uid, out.name = chat.UID(reply.Thread.Conversation), cmp.Or(reply.Thread.Room, name)
-		return out
-	}
-	p := m.Partner(reply.Thread)
-	out.uid, out.name, out.namesake = p.UID, p.Name, p.Namesake
-	return out
-}
-
 // leftOver is how many commands have no answer.
 func (m *shell) leftOver() int {
 	if m.Link == nil || m.dialogue.mode == busy { // busy: another goroutine has the link
 		return 0
 	}
 	return len(m.Unanswered())
-}
-
-// learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
-func (m *shell) learnNames() {
-	m.news = m.Link.Events()
-	link := m.Link
-	go func() {
-		names := map[string]string{}
-		for _, s := range link.Status(m.ctx) {
-			if s.Err == nil {
-				names[s.Address] = format.Node(s.Node)
-			}
-		}
-		m.tasks.post(func() { maps.Copy(m.nodes, names) })
-	}()
-}
-
-func (m *shell) called(server string) string {
-	if name := m.nodes[server]; name != "" {
-		return name
-	}
-	return server
-}
-
-// heard is news of the connection.
-func (m *shell) heard(n client.Note) {
-	if m.TellOutdated(n) {
-		return
-	}
-	if n.Kind == client.WentBack {
-		m.WentBack()
-	}
-	if n.Kind == client.Restored || n.Kind == client.WentBack {
-		m.restored()
-	}
-	n.Server = m.called(n.Server)
-	n.Trying = slices.Clone(n.Trying)
-	for i, server := range n.Trying {
-		n.Trying[i] = m.called(server)
-	}
-	text, object := render.ConnectionLine(n), render.ConnectionObject(n)
-	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
-		text += "; " + hint
-	}
-	switch {
-	case n.Kind == client.FeedRefused:
-		m.FeedRefused(n)
-	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
-		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
-	case m.Settings.JSON && object != nil:
-		render.PrintJSON(m.Stdout, object)
-	case !m.Settings.JSON && text != "" && m.dialogue.me != "":
-		say, wait := m.outage.heard(n, text)
-		m.tell(say...)
-		if wait {
-			time.AfterFunc(outageLasts, func() { m.tasks.post(func() { m.tell(m.outage.lasts()...) }) })
-		}
-	}
-}
-
-// sessionOver ends what was going on for this device: the feed said so.
-func (m *shell) sessionOver(ended *client.FeedEndedError) error {
-	over := feedOver{why: client.WhyText(ended.Why, ended.By)}
-	switch ended.Why {
-	case replica.OtherHistory:
-		return problem.Refusal(0, "E_OTHER_HISTORY", problem.Details{})
-	case replica.TakenOver, replica.Fenced:
-		over.name = m.Profile.Device.Account
-		m.Profile.Device.Over = true
-		if err := m.Profile.Save(); err != nil {
-			return err
-		}
-	default:
-		forget := m.ForgetEnded
-		if ended.Why == replica.AccountDeleted {
-			forget = m.Session.Forget
-		}
-		if err := forget(); err != nil {
-			return fmt.Errorf("leave: %w", err)
-		}
-	}
-	m.step(over)
-	return nil
 }

@@ -1,0 +1,131 @@
+package linemode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+)
+
+// The sends and queries that the shell makes for the dialogue.
+
+// post sends a message. Its answer comes whenever it comes.
+func (m *shell) post(l pendingSend, r client.Request) {
+	r.Timeout = m.Timeout
+	device := m.Profile.Device // the answer may come after its end
+	r.Done = func(o client.Outcome) {
+		m.tasks.post(func() {
+			m.keepIfEnded(device, l, o)
+			m.answered(l, o)
+		})
+	}
+	m.Link.Start(r)
+	after := slowAfter
+	if m.dialogue.terminal {
+		after = slowAfterAtTerminal
+	}
+	if !m.script {
+		time.AfterFunc(m.Settings.Scaled(after), func() { m.tasks.post(func() { m.step(sendSlow{l.id}) }) })
+	}
+}
+
+func (m *shell) answered(l pendingSend, o client.Outcome) {
+	err := problem.OfOutcome(o, problem.Details{Name: l.to})
+	if err == nil {
+		m.Warn("the message was sent, but its receipt is not kept", m.Profile.KeepReceipt(l.command(), o.Reply))
+	}
+	for i := 0; o.Err == nil && err != nil && m.Link != nil && i < len(l.files); i++ { // it was refused
+		m.Link.Start(client.Request{Command: chat.DropFile{File: l.files[i].ID}})
+	}
+	m.step(sendDone{l.id, o.Reply, err})
+	var p *problem.Error
+	if errors.As(err, &p) && m.dialogue.me != "" {
+		switch p.Code { // the feed will say so too, perhaps much later
+		case "E_FENCED":
+			m.feedFailed(&client.FeedEndedError{Why: replica.Fenced})
+		case "E_NO_SESSION":
+			m.feedFailed(&client.FeedEndedError{Why: replica.NoSession})
+		}
+	}
+}
+
+// lookUp answers the commands that only look.
+func (m *shell) lookUp(ctx context.Context, a Action) input {
+	var acts []Action
+	add := func(text string, object any) { acts = append(acts, say{text: text, object: object}) }
+	var told *past
+	var err error
+	switch a := a.(type) {
+	case showNames:
+		err = m.Names(ctx, replica.List{Prefix: a.prefix}, 0, func(name string) error {
+			add(safe.Text(name), render.AccountJSON{V: 1, T: "account", Name: name})
+			return nil
+		})
+	case showPast:
+		var list []event.Event
+		var begins string
+		if list, begins, err = m.History(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().People}, a.limit); begins != "" {
+			acts = append(acts, note{begins})
+		}
+		if err == nil && (len(list) > 0 || begins == "") {
+			told = &past{a.with, list}
+		}
+	case showOutbox:
+		for _, line := range m.Link.Pending() {
+			add(render.PendingLine(line), render.PendingObject(line, "pending"))
+		}
+	case showStatus:
+		for _, s := range m.Link.Status(ctx) {
+			add(render.StatusLine(&s), render.StatusObject(&s))
+		}
+	}
+	return workDone{acts, told, err}
+}
+
+// who asks who is called name, and what was said last. Whoever types does not wait long for servers: a
+// message can.
+func (m *shell) who(ctx context.Context, name string, recall bool) met {
+	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(slowAfter))
+	defer cancel()
+	q := replica.History{With: name, Latest: true, Limit: 5}
+	reply, err := m.Ask(ctx, q)
+	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Placement == chat.InThread }) {
+		q.WithoutReplies = true // not at first: an older server would refuse it
+		reply, err = m.Ask(ctx, q)
+	}
+	out := met{name: name, err: m.ExplainClosed(ctx, name, err)}
+	switch {
+	case err != nil:
+		if p := problem.From(err); p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(name) {
+			var others []string
+			m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPage, func(other string) error {
+				others = append(others, other)
+				return nil
+			})
+			out.like = problem.Similar(name, others)
+		}
+		return out
+	case reply.Thread == nil:
+		return out
+	case recall:
+		out.past = m.PageEvents(reply)
+		m.AddQuotes(ctx, out.past)
+	}
+	if chat.IsGroup(name) { // it has neither id nor name before its first message
+		out.uid, out.name = chat.UID(reply.Thread.Conversation), cmp.Or(reply.Thread.Room, name)
+		return out
+	}
+	p := m.Partner(reply.Thread)
+	out.uid, out.name, out.namesake = p.UID, p.Name, p.Namesake
+	return out
+}
