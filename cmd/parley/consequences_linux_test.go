@@ -2,9 +2,11 @@ package main
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/render"
 	"parley/internal/tier"
 	"parley/realnet"
 )
@@ -17,7 +19,7 @@ func TestGuestsAndLastReadersAreAskedAbout(t *testing.T) {
 	ok(t, err)
 	r.says(exit.OK, "", "ada", "", "user", "role", "gil", "guest")
 	r.says(exit.OK, "", "ada", "", "room", "create", "board", "--private")
-	ada := func(args ...string) *sitter { return sitAt(t, parley(t, filepath.Join(r.dir, "ada"), nil, args...)) }
+	ada := func(args ...string) *sitter { return sit(t, filepath.Join(r.dir, "ada"), nil, args...) }
 	for _, args := range [][]string{{"room", "invite", "board", "gil"}, {"room", "leave", "board"}} {
 		s := ada(args...)
 		s.see("[y]")
@@ -34,4 +36,14 @@ func TestGuestsAndLastReadersAreAskedAbout(t *testing.T) {
 	s.see("Add the guest?")
 	s.press("y\r")
 	s.see("you can undo that")
+}
+
+// Before line mode asks whether to delete the account, it names what that leaves behind.
+func TestLineModeWarnsBeforeDeletion(t *testing.T) {
+	tier.Slow(t)
+	s := newInProcess(t).sit("ada")
+	s.answer("shows all commands", `\delete`)
+	if screen := s.see(render.AskDelete); !strings.Contains(screen, "no other owner: #ops") {
+		t.Errorf("the screen has no warning: %q", screen)
+	}
 }

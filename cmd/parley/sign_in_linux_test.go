@@ -41,7 +41,7 @@ func (r signInRoom) operate(cmd chat.Command) {
 // script runs a command without a terminal, with the password on its standard input.
 func (r signInRoom) script(home string, code int, line, want string) string {
 	r.Helper()
-	cmd := parley(r, filepath.Join(r.dir, home), r.servers.addresses(), strings.Fields(line)...)
+	cmd := parley(r, filepath.Join(r.dir, home), r.servers.addresses(), strings.Fields("--timeout 2m "+line)...)
 	cmd.Stdin = strings.NewReader("secret\n")
 	out, _ := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
@@ -230,6 +230,8 @@ func TestUnsentMessageSurvivesItsSession(t *testing.T) {
 			s = r.sit("desk", "")
 			s.answer(askDoor, "2|ada")
 			s.answer("Password: ", "secret")
+			s.see("unsent: send ada  before " + next)
+			s.answer("drops it", `\outbox`)
 			s.see("unsent: send ada  before " + next)
 		} else {
 			r.script("desk", exit.OK, next, "unsent: send ada  before "+next)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"parley/cmd/internal/invites"
 	"parley/cmd/parley/internal/format"
@@ -13,10 +12,11 @@ import (
 	"parley/core/replica"
 )
 
-// WatchInvites comes before an account's password is changed. What it returns says afterwards what has become of that account's invites.
+// WatchInvites lists the open invites before an account's password is changed. Call notes after the change: it says what has become
+// of that account's invites.
 func (s *Session) WatchInvites(ctx context.Context, name string) (notes func() []string) {
 	list := func() ([]chat.OpenInvite, bool) {
-		ctx, cancel := context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(5*time.Second)))
+		ctx, cancel := s.Briefly(ctx)
 		defer cancel()
 		reply, _ := s.Query(ctx, replica.ListInvites{}, problem.Details{}) // the password is set all the same
 		if reply.Invites == nil {

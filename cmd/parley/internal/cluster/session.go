@@ -62,6 +62,14 @@ func Open(a *app.App) (*Session, error) {
 	return &Session{App: a, Profile: p, Timeout: a.Settings.Timeout}, nil
 }
 
+// LookUpWithin is how long a command waits for a look-up that it can do without.
+const LookUpWithin = 5 * time.Second
+
+// Briefly returns the context for such a look-up. It also ends in line mode, where commands have no timeout.
+func (s *Session) Briefly(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(LookUpWithin)))
+}
+
 // OpenLoggedIn opens the profile of somebody who is logged in, and connects. Commands of earlier
 // lives go before those of this one; one that needs a password stands in the way of all. What is
 // heard of the connection goes to news, if that is not nil.

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
@@ -83,6 +84,12 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 	case showOutbox:
 		for _, line := range m.Link.Pending() {
 			add(render.PendingLine(line), render.PendingObject(line, "pending"))
+		}
+		var unsent []profile.Unsent
+		unsent, err = m.Profile.Unsent(m.Profile.Device.UID)
+		for _, u := range unsent {
+			line := cluster.UnsentLine(u, "unsent")
+			add(line.Text, line.Object)
 		}
 	case showStatus:
 		for _, s := range m.Link.Status(ctx) {

@@ -132,9 +132,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	}
 	s.TellUnsent()
 	if c.Signup && c.Invite != nil && !a.Settings.JSON { // only an invite makes a new account a guest
-		for _, note := range guestNotes(ctx, s) {
-			a.Note("%s", note)
-		}
+		noteAll(s, guestNotes(ctx, s))
 	}
 	return nil
 }
@@ -282,9 +280,7 @@ func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, clos
 		return err
 	}
 	s.ShowDone(s.AccountObject("password changed", 0), "Password changed.")
-	for _, text := range notes() {
-		s.Note("%s", text)
-	}
+	noteAll(s, notes())
 	return nil
 }
 

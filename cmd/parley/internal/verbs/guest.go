@@ -15,7 +15,7 @@ const (
 
 // isGuest asks for the sake of a note or a hint, so it does not wait long, and no answer counts as no.
 func isGuest(ctx context.Context, s *cluster.Session) bool {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(lookUpWithin))
+	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	me, _ := s.Identity(ctx)
 	return me.Guest

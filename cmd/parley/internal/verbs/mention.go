@@ -70,7 +70,7 @@ func confirmReach(ctx context.Context, s *cluster.Session, to, body string) erro
 	if !s.CanAsk() || !cluster.ReachesRoom(to, body) {
 		return nil
 	}
-	if question := s.ReachQuestion(ctx, to, lookUpWithin); question != "" {
+	if question := s.ReachQuestion(ctx, to, cluster.LookUpWithin); question != "" {
 		return s.Confirm(ctx, question)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -17,9 +16,6 @@ import (
 
 // A deleted account's name can be taken by a stranger. Before a command gives something to such a namesake, a person at a
 // terminal is asked. A script gets a warning afterwards, and goes on.
-
-// lookUpWithin is how long a command waits for a look-up that it can do without.
-const lookUpWithin = 5 * time.Second
 
 // confirmPerson looks a name up if there is somebody to ask, and asks if it is a namesake's.
 func confirmPerson(ctx context.Context, s *cluster.Session, name, question string) (cluster.Person, error) {
@@ -51,7 +47,7 @@ func confirmRecipient(ctx context.Context, s *cluster.Session, name string) (clu
 }
 
 func lookUpBriefly(ctx context.Context, s *cluster.Session, name string) cluster.Person {
-	ctx, cancel := briefly(ctx, s)
+	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	p, _ := s.Person(ctx, name) // the command itself says what is wrong
 	return p

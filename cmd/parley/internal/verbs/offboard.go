@@ -107,13 +107,13 @@ func askBelongings(ctx context.Context, s *cluster.Session, name string) (*chat.
 
 // tryBelongings gives nil if no answer comes soon, or the server is older. It is for notes, on which no change must depend.
 func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
-	ctx, cancel := context.WithTimeout(ctx, min(s.Timeout, s.Settings.Scaled(departure.AskWithin)))
+	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	reply, _ := s.Link.Ask(ctx, replica.ListBelongings{Name: name}, false)
 	return reply.Belongings
 }
 
-// consequences is asked before a change to an account.
+// consequences describes what a change will do to an account's belongings. Call it before the change.
 func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
 	return safeLines(departure.Consequences(tryBelongings(ctx, s, name), change, ownCommand))
 }
@@ -126,9 +126,3 @@ func warnOfOwnDeletion(ctx context.Context, s *cluster.Session) (cluster.JobResu
 func ownCommand(words string) string { return "parley " + words }
 
 func safeLines(lines []string) []string { return warningLines(strings.Join(lines, "\n")) }
-
-func noteAll(s *cluster.Session, notes []string) {
-	for _, text := range notes {
-		s.Note("%s", text)
-	}
-}

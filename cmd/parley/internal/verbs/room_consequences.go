@@ -16,10 +16,6 @@ import (
 // Some changes of a room do more than their names say. Everybody is told afterwards, and a person at a terminal is asked first if the
 // effect cannot be undone. The command works without these look-ups, so they are brief, and their errors do not count.
 
-func briefly(ctx context.Context, s *cluster.Session) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(lookUpWithin)))
-}
-
 // roomWithMember gives a room and one of its members. What is not found is zero.
 func roomWithMember(ctx context.Context, s *cluster.Session, in chat.Where, name string) (room chat.Summary, member chat.RoomMember) {
 	l, err := s.Listing(ctx, replica.ListMembers{Room: in}, in.Name)
@@ -48,7 +44,7 @@ func lastReader(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) []st
 	if c.Op != chat.LeaveRoom {
 		return nil
 	}
-	ctx, cancel := briefly(ctx, s)
+	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	if room, _ := roomWithMember(ctx, s, c.Room, ""); room.Private && room.Member && room.Members == 1 {
 		return []string{safe.Text(room.Name) + " is private and has no other member: without you, nobody can read it or open it again"}
@@ -63,7 +59,7 @@ func (v roomVerb) warning(name, user string) cluster.Planner {
 		if v.op != chat.InviteMember {
 			return cluster.Plan{Warning: lastReader(ctx, s, chat.ChangeRoom{Op: v.op, Room: in}), Question: "Leave it?"}, nil
 		}
-		ctx, cancel := briefly(ctx, s)
+		ctx, cancel := s.Briefly(ctx)
 		defer cancel()
 		reply, _ := s.Query(ctx, replica.ListPeople{Only: user}, problem.Details{})
 		if reply.People == nil || len(reply.People.List) == 0 || !reply.People.List[0].Guest {
@@ -76,9 +72,9 @@ func (v roomVerb) warning(name, user string) cluster.Planner {
 	}
 }
 
-// roomNotes tells what a change has done besides.
+// roomNotes describes the side effects of a change that was applied.
 func roomNotes(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, id chat.ConversationID) (notes []string) {
-	ctx, cancel := briefly(ctx, s)
+	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	in, word := chat.Where{ID: id}, safe.Text(shell.Word(c.Room.Name))
 	switch c.Op {

@@ -83,9 +83,7 @@ func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *pas
 	err = changeUser(ctx, s, chat.ResetPassword{Name: name}, render.AccountJSON{Name: name, State: "password reset"},
 		"has the new password, and is logged out everywhere.", "", password)
 	if err == nil {
-		for _, text := range notes() {
-			s.Note("%s", text)
-		}
+		noteAll(s, notes())
 	}
 	return err
 }

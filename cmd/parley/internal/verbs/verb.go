@@ -149,8 +149,12 @@ func runSingle(ctx context.Context, a *app.App, do cluster.Job) error {
 			s.ShowDone(line.Object, line.Text)
 		}
 	}
-	for _, text := range result.Notes {
+	noteAll(s, result.Notes)
+	return result.Failed
+}
+
+func noteAll(s *cluster.Session, notes []string) {
+	for _, text := range notes {
 		s.Note("%s", text)
 	}
-	return result.Failed
 }
