@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -21,11 +22,11 @@ func IsEncrypted(start []byte) bool { return bytes.HasPrefix(start, []byte(Magic
 // Why an encrypted file does not open.
 var (
 	ErrNoKey    = errors.New("it is encrypted, and needs --identity FILE")
-	ErrWrongKey = errors.New("it is encrypted for another key than --identity has")
+	errWrongKey = errors.New("it is encrypted for another key than --identity has")
 )
 
 // LacksKey reports whether err says that the right key was not given.
-func LacksKey(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err, ErrWrongKey) }
+func LacksKey(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err, errWrongKey) }
 
 // Identities are secret keys.
 type Identities []age.Identity
@@ -64,21 +65,18 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 
 // Decrypt returns the bytes of an encrypted file. The reader fails where the file is damaged or cut short.
 func (keys Identities) Decrypt(r io.Reader) (io.Reader, error) {
-	plain, err := age.Decrypt(r, keys.own()...)
+	plain, err := age.Decrypt(r, slices.Clone(keys)...) // age sorts them
 	return plain, keys.explain(err)
 }
 
-// DecryptAt is Decrypt for a file that is read where it lies. The file's end must be intact.
+// DecryptAt is Decrypt with random access. The file's end must be intact.
 func (keys Identities) DecryptAt(r io.ReaderAt, size int64) (*io.SectionReader, error) {
-	plain, size, err := age.DecryptReaderAt(r, size, keys.own()...)
+	plain, size, err := age.DecryptReaderAt(r, size, slices.Clone(keys)...)
 	if err != nil {
 		return nil, keys.explain(err)
 	}
 	return io.NewSectionReader(plain, 0, size), nil
 }
-
-// own returns a copy for one call, because age sorts it.
-func (keys Identities) own() Identities { return append(Identities(nil), keys...) }
 
 func (keys Identities) explain(err error) error {
 	switch _, wrong := errors.AsType[*age.NoIdentityMatchError](err); {
@@ -87,7 +85,7 @@ func (keys Identities) explain(err error) error {
 	case len(keys) == 0:
 		return ErrNoKey
 	case wrong:
-		return ErrWrongKey
+		return errWrongKey
 	}
 	return fmt.Errorf("it is damaged or cut short: %w", err)
 }

@@ -57,7 +57,7 @@ func ParseRecipients(text string) (*Recipients, error) {
 // IsSecret reports whether a text has a secret key in it.
 func IsSecret(text string) bool { return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-1") }
 
-// String returns the keys in their one spelling. It is empty for nil.
+// String returns the keys sorted, with commas between them. It is empty for nil.
 func (r *Recipients) String() string {
 	if r == nil {
 		return ""

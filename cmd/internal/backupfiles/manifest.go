@@ -38,7 +38,7 @@ type manifestFile struct {
 	Key  string `json:"key"`
 	Size int64  `json:"size"`
 	Lost bool   `json:"lost,omitempty"`
-	// CRCs has that of each good copy that was written. Servers may write one at the same time, and no two encryptions are equal.
+	// CRCs has the checksum of each good copy that was written. Servers may write one at the same time, and no two encryptions are equal.
 	CRCs []uint32 `json:"crc32c,omitempty"`
 }
 
@@ -130,7 +130,7 @@ func (d Folder) withStart(ctx context.Context, name string, use func(start []byt
 	return use(start, r)
 }
 
-// IsEncrypted reports whether a backup is.
+// IsEncrypted reports whether the backup with that name is encrypted.
 func (d Folder) IsEncrypted(ctx context.Context, name string) (is bool, err error) {
 	err = d.withStart(ctx, name, func(start []byte, _ io.Reader) error {
 		is = backupcrypt.IsEncrypted(start)

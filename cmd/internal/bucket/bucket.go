@@ -74,7 +74,7 @@ func (b *Bucket) connect() (*minio.Core, keys, error) {
 	return b.client, k, nil
 }
 
-// A request is tried so often. A service that says that it is busy gets about ten seconds in all.
+// How many times a request is tried. A service that says that it is busy gets about ten seconds in all.
 const attempts, attemptsIfBusy = 3, 6
 
 // request calls do, and again after a failure that may pass.

@@ -20,7 +20,7 @@ const (
 	Erasure
 )
 
-// AskWithin is how long a change waits for the belongings, of which it only tells.
+// AskWithin is how long a change waits for the list of belongings. It needs that list only for its notes.
 const AskWithin = 5 * time.Second
 
 // Speller makes a whole command line of words that both programs know, such as "bot token NAME".

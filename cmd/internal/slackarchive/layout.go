@@ -131,7 +131,7 @@ func (a *Archive) addUpload(id string, f *File) {
 	}
 }
 
-// Others names the files in folders that are no day files, and have none of some ids.
+// Others names the files in folders that are neither day files nor uploads with one of these ids.
 func (a *Archive) Others(ids map[string]bool) (names []string) {
 	for _, f := range a.others {
 		names = append(names, f.Name)

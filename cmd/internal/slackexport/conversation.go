@@ -110,7 +110,7 @@ func (o *outline) standIn(reply *Message) Message {
 // writeFiles puts the files of a message where slackdump does, and where Mattermost's importer looks for them.
 func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error) {
 	for _, f := range m.Files {
-		r := fileRecord{ID: w.names.id('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted", Mimetype: f.Type, Size: f.Size,
+		r := fileRecord{ID: w.names.cluster.ID('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted", Mimetype: f.Type, Size: f.Size,
 			Filetype: strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), ".")), Created: m.Date / 1000, Timestamp: m.Date / 1000, User: w.names.user(m.Author)}
 		name := path.Join("__uploads", r.ID, safename.Of(f.Name))
 		missing, err := w.writeFile(f, name, m.Date)

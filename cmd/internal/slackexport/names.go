@@ -45,15 +45,10 @@ func newNames(from *Source) *names {
 	return n
 }
 
-// id has capital letters and digits, as Slack's have.
-func (n *names) id(kind byte, number uint64) string {
-	return n.cluster.ID(kind, number)
-}
-
 // user gives an account's id, and has the account listed.
 func (n *names) user(uid chat.UID) string {
 	n.named[uid] = true
-	return n.id('U', uint64(uid))
+	return n.cluster.ID('U', uint64(uid))
 }
 
 func (n *names) users(uids []chat.UID) []string {
@@ -64,7 +59,9 @@ func (n *names) users(uids []chat.UID) []string {
 	return ids
 }
 
-func (n *names) conversation(c *Conversation) string { return n.id("CGGD"[c.Type], uint64(c.ID)) }
+func (n *names) conversation(c *Conversation) string {
+	return n.cluster.ID("CGGD"[c.Type], uint64(c.ID))
+}
 
 func (n *names) account(uid chat.UID) Account {
 	if uid == 0 {
@@ -154,7 +151,7 @@ func (n *names) userRecords() (list []userRecord) {
 	taken := nameSet{}
 	for _, uid := range slices.SortedFunc(maps.Keys(n.named), func(a, b chat.UID) int { return cmp.Or(living(a)-living(b), cmp.Compare(a, b)) }) {
 		a := n.account(uid)
-		list = append(list, newUserRecord(n.user(uid), n.id('T', 0), taken.choose(strings.ToLower(a.Name)), a))
+		list = append(list, newUserRecord(n.user(uid), n.cluster.ID('T', 0), taken.choose(strings.ToLower(a.Name)), a))
 	}
 	return list
 }

@@ -12,7 +12,8 @@ import (
 // Accounts and rooms follow what has changed in Slack since the last export. What people have changed here stays, and the report names
 // each difference. An older export changes nothing of this, and one of the same age gives back nothing that an import has taken.
 
-// change gives a command, if this run may, and reports what has come of it.
+// change gives a command, if the mode and the feature level allow it, and adds the outcome to the report. An error goes into r.failed,
+// and makes later calls do nothing.
 func (r *run) change(cmd chat.Command, format string, args ...any) (done bool) {
 	text, why := fmt.Sprintf(format, args...), ""
 	switch {
@@ -44,7 +45,7 @@ func (r *run) keep(key string, note any) {
 	}
 }
 
-// follow comes before any new message, so that nobody reads one who has lost the right.
+// follow updates accounts and rooms. It runs before any message is added, so that people who have lost access cannot read new ones.
 func (r *run) follow() error {
 	if r.older {
 		r.nameStricter()
@@ -104,6 +105,7 @@ func (r *run) nameStricter() {
 	}
 }
 
+// followAccount suspends or resumes an account, or changes its role, if that has changed in Slack since the last export.
 func (r *run) followAccount(who *person) {
 	var was accountNote
 	noted := r.readNote(r.accountKey(who), &was) || !r.unnoted
@@ -202,7 +204,7 @@ func (r *run) adjust(t *target, op chat.AdjustOp, user chat.UID, text, deed stri
 	return r.change(chat.AdjustImport{Op: op, Room: t.id, User: user, Text: text}, "%s: %s", t.name, deed)
 }
 
-// present gives the account that stands for somebody after all matches.
+// present returns the account that a match has put in place of uid, or else uid.
 func (p *plan) present(uid chat.UID) chat.UID { return cmp.Or(p.rematched[uid], uid) }
 
 func (p *plan) memberOf(t *target, uid chat.UID) (chat.ImportedMember, bool) {
@@ -217,6 +219,7 @@ func (c *conversation) listsMembers() bool {
 	return c.record.Members != nil && (len(c.record.Members) > 0 || !bool(c.record.Archived))
 }
 
+// followMembers adds and removes the members who have joined or left in Slack. It updates now, which becomes the room's note.
 func (r *run) followMembers(t *target, now *roomNote) {
 	known := map[chat.UID]bool{}
 	for _, uid := range t.note.Members {

@@ -37,10 +37,10 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 		return nil
 	}
 	a := amendment{comparison: c, e: e, have: have, want: want, note: head.note}
-	return a.make()
+	return a.apply()
 }
 
-// isNewerEdit says that the entry's text counts before the message's. Parley's exports do not date their edits.
+// isNewerEdit reports whether the export has a later edit than the cluster. Parley's exports do not date their edits.
 func (c *comparison) isNewerEdit(e *entry, m *stored) bool {
 	if e.edited == undatedEdit && m.note.edited != 0 {
 		return !c.older && (m.note.edited == undatedEdit || m.Note == "")
@@ -48,6 +48,7 @@ func (c *comparison) isNewerEdit(e *entry, m *stored) bool {
 	return e.edited > m.note.edited
 }
 
+// amendment brings one imported message up to date with its record. A long record has become several messages, called parts.
 type amendment struct {
 	*comparison
 	e    *entry
@@ -56,7 +57,8 @@ type amendment struct {
 	note messageNote // as the first part will have it
 }
 
-func (a *amendment) make() error {
+// apply sends the steps that remove the differences. While the builder only checks, it counts the message as outdated instead.
+func (a *amendment) apply() error {
 	t, head, last := a.t, a.have[0], a.have[len(a.have)-1]
 	revised := slices.ContainsFunc(a.have, func(m *stored) bool { return m.Basis.Revised })
 	newText := a.isNewerEdit(a.e, head)
@@ -120,7 +122,7 @@ func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
 	return nil
 }
 
-// addPart is for a message that an edit has made longer, or whose import was interrupted.
+// addPart appends a part to a message that an edit has made longer, or whose import was interrupted.
 func (a *amendment) addPart(i int, files []*file, note string) error {
 	t, msg := a.t, a.want.ImportMessage
 	t.messages, t.tally.messages = t.messages+1, t.tally.messages+1
@@ -129,15 +131,15 @@ func (a *amendment) addPart(i int, files []*file, note string) error {
 		msg.Body = emptyPart
 	}
 	if msg.Root != 0 {
-		if err := a.readBack(t, []uint64{msg.Root}, func(root *chat.ImportedMessage) { hangUnder(&msg, root.Basis) }); err != nil {
+		if err := a.readBack(t, []uint64{msg.Root}, func(root *chat.ImportedMessage) { attachToRoot(&msg, root.Basis) }); err != nil {
 			return err
 		}
 	}
 	return a.append(t, msg, files)
 }
 
-// hangUnder gives a reply its root. If an earlier export has made that a reply itself, it is only quoted.
-func hangUnder(reply *chat.ImportMessage, root chat.ImportBasis) {
+// attachToRoot gives a reply its root. If an earlier export has made that a reply itself, it is only quoted.
+func attachToRoot(reply *chat.ImportMessage, root chat.ImportBasis) {
 	if reply.Late.Basis = root; root.Message.Placement != chat.InConversation {
 		reply.Root, reply.Quote, reply.Placement, reply.EndsThread = 0, reply.Root, chat.InConversation, false
 	}

@@ -25,7 +25,7 @@ const (
 	absent  presence = iota
 	present          // it is there, or on its way
 	settled          // it is there as the export has it
-	erased           // here, and it must not come back
+	erased           // it was erased in Parley, and must not come back
 )
 
 // compared is what one comparison of a target leaves for the next.
@@ -151,6 +151,7 @@ func (c *comparison) isGone(e *entry) bool {
 	return c.t.now.Expired > 0 && e.ts/1e6 <= c.t.compared.expiredMs || c.t.withheld[e.ts] || e.is(hasEditRecord) && !e.is(opensThread)
 }
 
+// take pairs a message with its entry by its note. One without a note waits in sameAge until all of its millisecond are read.
 func (c *comparison) take(read *chat.ImportedMessage) {
 	t, m, date := c.t, &stored{*read, decodeNote(read.Note)}, read.Basis.Message.Date
 	if m.Ordinal == t.now.Expired+1 && m.note.flags&noteLate == 0 {
@@ -180,7 +181,7 @@ func (c *comparison) guessNote(m *stored) *stored {
 	return m
 }
 
-// entriesAt lists those that the first import may have given a date.
+// entriesAt returns the indexes of the entries to which the first import may have given this date.
 func (c *comparison) entriesAt(date int64) (list []int) {
 	entries := c.t.entries
 	i, _ := slices.BinarySearchFunc(entries, date*1e6, compareTS)
@@ -197,6 +198,7 @@ func (c *comparison) entriesAt(date int64) (list []int) {
 	return list
 }
 
+// endSameAge pairs the waiting message with its entry if only one fits. Otherwise it leaves the messages to matchByText.
 func (c *comparison) endSameAge() {
 	if len(c.sameAge) == 0 {
 		return
@@ -238,7 +240,7 @@ func (e *entry) found(as presence, m *stored) {
 	}
 }
 
-// agrees says that the entry's record would show nothing new.
+// agrees reports whether the index alone shows that the message is up to date, so that its record need not be read.
 func (c *comparison) agrees(e *entry, m *stored) bool {
 	n := &m.note
 	switch {

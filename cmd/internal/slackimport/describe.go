@@ -79,7 +79,7 @@ func (p *plan) describeName(t *target) {
 	}
 }
 
-// balance adds a target's entries to the report's.
+// balance counts a target's entries and files in the report, as imported or as skipped.
 func (p *plan) balance(t *target) (records, standIns, lacking int) {
 	r := &p.report
 	for i := range t.entries {

@@ -63,10 +63,10 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 		return nil
 	}
 	if want.Author = was.Author; was.Placement != chat.InConversation {
-		want.Root = head.Ordinal // the thread's root is not known, so further parts quote the reply: see hangUnder
+		want.Root = head.Ordinal // the thread's root is not known, so further parts quote the reply: see attachToRoot
 	}
 	a := amendment{comparison: c, e: &edited, have: have, want: want, note: head.note}
-	return a.make()
+	return a.apply()
 }
 
 // withUnstoredFiles adds to a text the lines of those files of which the message has only the names. They stand before those of stored ones.

@@ -46,7 +46,7 @@ type file struct {
 
 func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
 
-// isDue says that it can be stored, and is not yet.
+// isDue reports whether the file can be fetched, and is not stored yet.
 func (f *file) isDue() bool { return f.id == 0 && f.hasSource() }
 
 func (f *file) fail(why string) { f.upload, f.link, f.atSlack, f.failure = nil, nil, false, why }
@@ -177,7 +177,7 @@ func (b *builder) dropErasedFiles(e *entry, parts []part) error {
 	return nil
 }
 
-// count adds a record to its target's tally. Unless the builder only checks, it takes it that all files will be stored.
+// count adds a record to its target's tally. Unless the builder only checks, it assumes that all files will be stored.
 func (b *builder) count(t *target, want *converted) {
 	if len(want.parts) > 1 {
 		t.tally.split++

@@ -37,7 +37,7 @@ type Options struct {
 	WithDeletedRooms bool // import again what was deleted here
 }
 
-// Question is what an operator should know first.
+// Question is a warning that the operator confirms before the import begins.
 type Question struct {
 	Text  string
 	Grave bool // it needs a yes, also where nobody can be asked
@@ -54,7 +54,7 @@ type run struct {
 	to   Cluster // nil: a dry run for a new cluster
 	mode mode
 
-	readsBack     bool              // a server of 0.3 cannot
+	readsBack     bool              // the server can read imported messages back; one of 0.3 cannot
 	storeMayLag   bool              // behind the site: see awaitStore
 	update, steps uint64            // see chat.LateImport
 	failures      map[uint64]string // why downloads have failed, by the file's key
@@ -282,7 +282,7 @@ var errOutdated = errors.New("the conversation has changed meanwhile")
 // bringMessages begins again when the cluster ends its update. It gives up after some attempts in a row that have brought nothing.
 func (r *run) bringMessages() error {
 	const attempts = 10
-	for vain := 0; ; vain++ {
+	for fruitless := 0; ; fruitless++ {
 		sent, err := 0, r.openUpdate()
 		if err == nil {
 			sent, err = r.importMessages()
@@ -294,14 +294,14 @@ func (r *run) bringMessages() error {
 		case !errors.Is(err, errOutdated):
 			return err
 		case sent > 0:
-			vain = 0
-		case vain == attempts:
+			fruitless = 0
+		case fruitless == attempts:
 			return refusal("see that no other import runs. The same command goes on from here", "%v", err)
 		}
 	}
 }
 
-// openUpdate opens one for the conversations that are there, and then begins the others.
+// openUpdate opens an update (chat.UpdateImport) if any conversation is continued, and then begins the new conversations.
 func (r *run) openUpdate() error {
 	for _, t := range r.targets {
 		t.continued = r.updates() && (t.id != 0 || t.withheld != nil)

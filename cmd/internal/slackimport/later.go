@@ -11,7 +11,7 @@ import (
 
 // The part of the plan that is about earlier imports: how the export relates to them, and where its messages go from level 8 on.
 
-// updates says that conversations can be continued.
+// updates reports whether the feature level lets an import continue conversations.
 func (p *plan) updates() bool { return p.site.Level >= chat.Upkeep }
 
 // unlessFuture returns a time in nanoseconds, or 0 if it is more than a day ahead of this machine's clock. Such a time is wrong,
@@ -70,7 +70,7 @@ func (p *plan) refuseLookalike() error {
 	return nil
 }
 
-// newTarget makes one for the source that a conversation's id has with a suffix.
+// newTarget returns a target for c, with what the cluster already has of it. suffix tells several targets of one conversation apart.
 func (p *plan) newTarget(c *conversation, suffix string) *target {
 	t := &target{from: c, source: p.people.source(c.id + suffix), kind: c.kind, archived: bool(c.record.Archived)}
 	p.lookUp(t)
@@ -176,6 +176,7 @@ func (p *plan) hasFormer(t *target) bool {
 	})
 }
 
+// takeOutsiders moves the messages that neither partner of a direct conversation has written to a new target.
 func (p *plan) takeOutsiders(pair *target) *target {
 	t := p.newTarget(pair.from, "+others")
 	t.later = true
@@ -189,7 +190,7 @@ func (p *plan) takeOutsiders(pair *target) *target {
 	return t
 }
 
-// keepKind gives a target that is begun the kind that it can still have.
+// keepKind makes a target's kind agree with what an earlier run has created, whatever this export says.
 func (t *target) keepKind() {
 	switch name := t.earlier.Name; {
 	case t.earlier.Public:

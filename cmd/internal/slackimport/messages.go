@@ -16,7 +16,7 @@ import (
 )
 
 // The second pass. One goroutine turns records into batches, and another stores each batch's files and sends it. A conversation that is
-// continued is compared first, and only what it lacks is converted. Of the others all messages are, because that gives their numbers.
+// continued is compared first, and only what it lacks is converted. Other conversations are converted whole, to number their messages.
 
 // maxBatchFiles keeps the files that wait for their messages well below the cluster's limit of 1,000, even after some kills.
 const maxBatchFiles = 64
@@ -157,7 +157,7 @@ func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 		if note.part = i; note.ts != 0 {
 			msg.Note, note.given = note.encode(), nil
 		}
-		if hangUnder(&msg, t.roots[msg.Root]); !isThere(msg.Seq) {
+		if attachToRoot(&msg, t.roots[msg.Root]); !isThere(msg.Seq) {
 			if err := b.append(t, msg, part.files); err != nil {
 				return err
 			}

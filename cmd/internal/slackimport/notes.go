@@ -56,9 +56,10 @@ func decodeNote(text string) messageNote {
 	return n
 }
 
-// sumOf is never 0 or pinSum.
+// sumOf returns a checksum that is never 0 or pinSum.
 func sumOf(text string) uint32 { return max(crc32.ChecksumIEEE([]byte(text)), pinSum+1) }
 
+// pinSum stands for the pin in a list of the checksums of reactions.
 const pinSum = 1
 
 func reactionSum(emoji string, by chat.UID) uint32 {
@@ -106,12 +107,12 @@ func (p *plan) workspaceKey() string          { return "workspace " + p.people.s
 func (p *plan) accountKey(who *person) string { return "account " + p.people.sourceOf(who) }
 func (t *target) key() string                 { return fmt.Sprint("room ", t.id) }
 
-// readNote says whether there is one.
+// readNote decodes the note with that key, and reports whether there is one.
 func (p *plan) readNote(key string, into any) bool {
 	return json.Unmarshal([]byte(p.notes[key]), into) == nil
 }
 
-// writeNote does nothing if the note is so already, or nothing is to be changed.
+// writeNote stores a note that has changed. It does nothing in a dry run, in Verify, or below level 8.
 func (r *run) writeNote(key string, note any) error {
 	text, err := json.Marshal(note)
 	if was := r.notes[key]; err != nil || r.mode != importing || !r.updates() || was == string(text) || was == "" && string(text) == "{}" {

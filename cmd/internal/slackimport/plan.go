@@ -41,7 +41,7 @@ type plan struct {
 	foreign      bool // the cluster's first import was of another workspace
 }
 
-// target is a conversation in the cluster. One of the export has several if it has grown below level 8, or see continueTargets.
+// target is a conversation in the cluster. A conversation of the export can have several: see addTargets and continueTargets.
 type target struct {
 	from    *conversation
 	source  string

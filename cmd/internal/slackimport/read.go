@@ -88,7 +88,7 @@ const (
 	needsStandIn  // it is erased here, and has new replies
 	hasStandIn    // the cluster has it only as a deleted message
 	isNew         // this run has brought it
-	hasEditRecord // it is missing, and its place is that of its last edit
+	hasEditRecord // with isMissing: day and offset locate the record of its last edit
 )
 
 func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }

@@ -34,8 +34,8 @@ type Report struct {
 type Changes struct {
 	Export    Relation `json:"export"`
 	Messages  int      `json:"messages"`  // records
-	Edits     int      `json:"edits"`     // of messages that were there, as the next
-	Reactions int      `json:"reactions"` // and pins, added or withdrawn
+	Edits     int      `json:"edits"`     // of messages that were there already
+	Reactions int      `json:"reactions"` // and pins, added to such messages or withdrawn
 	Files     int      `json:"files"`
 }
 
@@ -143,7 +143,7 @@ type Files struct {
 	External    int `json:"external"`    // links to other services
 	Unavailable int `json:"unavailable"` // deleted, erased, hidden, empty, too large, or refused
 	Earlier     int `json:"earlier"`     // in messages of an earlier run, if those cannot be read back
-	Missing     int `json:"missing"`     // they are to be had, but the cluster lacks them
+	Missing     int `json:"missing"`     // the export or Slack has them, but the cluster lacks them
 }
 
 // Adaptation is one thing that did not fit as it was.

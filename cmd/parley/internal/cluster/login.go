@@ -173,7 +173,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	return reply, false, s.newDevice(c)
 }
 
-// canRepeat says whether the secrets of a login fit the first contact that a device has left without an answer.
+// canRepeat reports whether c has the right kind of secret to repeat an earlier login that is still pending.
 func (c Login) canRepeat(d *profile.Device, pending []client.PendingLine) bool {
 	if c.Browser || c.Rescue {
 		return len(pending) == 1 && pending[0].Command == c.command(d)

@@ -61,7 +61,7 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 	return nil
 }
 
-// NewApp draws a seed, and gives the question that shows it.
+// NewApp makes the key for a new authenticator app, and returns the question that shows it.
 func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 	policy, _ := s.Policy(ctx) // only for the label
 	e := onetime.New(policy.TeamName, name)
@@ -89,7 +89,8 @@ func (s *Session) AwaitWith(ctx context.Context, r client.Request, d problem.Det
 	return s.Await(ctx, r, d, nil)
 }
 
-// awaitApproval gives up the request of a device that is logged in, if the person stops waiting. It would hold up all later commands.
+// awaitApproval waits until a browser approves the request. If the person gives up on a device that is logged in, it voids the
+// request, which would otherwise hold up all later commands.
 func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem.Details) (replica.Reply, error) {
 	r.Way, r.Password, r.Timeout = chat.ByApproval, "", approveWithin
 	s.showApproval(ctx)

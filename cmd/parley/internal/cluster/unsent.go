@@ -43,7 +43,7 @@ func (s *Session) TellUnsent() {
 		s.Note("%s", UnsentLine(u, "unsent").Text)
 	}
 	if len(list) > 0 {
-		s.Note("your last session ended before that was acknowledged. If the conversation lacks it, parley outbox resend sends it; parley outbox void drops it")
+		s.Note("your last session ended before a server had acknowledged the above. If it has not arrived, parley outbox resend sends it; parley outbox void drops it")
 	}
 }
 

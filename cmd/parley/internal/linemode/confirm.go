@@ -18,7 +18,7 @@ func (d *Dialogue) RunPlanAndLeave(planner cluster.Planner, given cluster.Consen
 	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action { return d.RunAndLeave(p.Do, p.Name) })
 }
 
-// Warn goes on with yes. At a terminal it asks first, if the plan has a warning.
+// Warn calls yes. At a terminal it first shows the plan's warning, if there is one, and asks whether to go on.
 func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) []Action {
 	if !d.terminal {
 		return yes(d)

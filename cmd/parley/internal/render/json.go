@@ -77,7 +77,7 @@ type RoomJSON struct {
 	OwnersOnly bool `json:"owners_only,omitempty"`
 	AutoJoin   bool `json:"auto_join,omitempty"`
 
-	Guests int `json:"guests,omitempty"` // how many of members
+	Guests int `json:"guests,omitempty"` // how many of the members are guests
 }
 
 // RoomObject is a room in a list.
@@ -100,8 +100,7 @@ type MemberJSON struct {
 	Role string `json:"role"`
 
 	Suspended bool `json:"suspended,omitempty"`
-
-	Guest bool `json:"guest,omitempty"`
+	Guest     bool `json:"guest,omitempty"`
 }
 
 // UnreadJSON says how much of a conversation is unread.
@@ -143,7 +142,7 @@ type ReceiptJSON struct {
 	Body  string `json:"body,omitempty"`
 
 	Recreated string `json:"recreated,omitempty"` // the first to this account; an earlier one of that name ended then
-	Suspended string `json:"suspended,omitempty"` // the recipients who are, with commas between them
+	Suspended string `json:"suspended,omitempty"` // the suspended recipients, with commas between them
 
 	Thread uint64 `json:"thread,omitempty"` // the root of the thread that it is about
 	Also   bool   `json:"also,omitempty"`   // a reply is shown in the conversation as well

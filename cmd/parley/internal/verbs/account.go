@@ -52,7 +52,7 @@ That needs no NAME. Where people sign in with their company's account or a passk
 		Example: "  parley login ada\n  parley login --browser\n  parley login deploy --profile deploy --password-file token.txt",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) == 0 && !c.Browser && pw.flag()+c.Code == "" {
-				server, _ := a.AnyServer(cmd.Context()) // without one, the name is missing as ever
+				server, _ := a.AnyServer(cmd.Context()) // if none answers, the error below asks for a name
 				c.Browser = cluster.OffersBrowser(server.Policy)
 			}
 			if len(list) == 0 && !c.Browser {

@@ -17,7 +17,7 @@ import (
 
 // How single commands ask for more than a password. Line mode does the same in linemode/code_prompt.go.
 
-// codeFlag may take the code itself, because that works only once, and only with the password.
+// codeFlag declares --code. A code may stand on a command line, because it works only once, and only with the password.
 func codeFlag(cmd *cobra.Command, p *cluster.Proof) {
 	cmd.Flags().StringVar(&p.Code, "code", "", "the `CODE` from your authenticator app, or a recovery code (default: ask, if the account needs one)")
 }
@@ -116,7 +116,7 @@ func (p *prover) whenAsked(ctx context.Context, s *cluster.Session, do func() er
 	return do()
 }
 
-// remind says what the team demands of an account that was logged in before it did.
+// remind tells an account that it lacks the link or the second factor which the team has required since its login.
 func remind(s *cluster.Session, me chat.Identity) {
 	switch {
 	case me.MustLink:

@@ -307,7 +307,7 @@ func takeHook(newURL bool) hookJob {
 			reply, err := s.Decide(ctx, cmd, problem.Details{Room: room.Name})
 			if problem.HasCode(err, string(chat.NotAllowed)) {
 				p := problem.From(err)
-				p.Text, p.Hint = "guests take no webhook over, and a new URL for a private room is only for its members", "ask an owner of the room"
+				p.Text, p.Hint = "a guest cannot take over a webhook, and only members of a private room can get a new URL for it", "ask an owner of the room"
 				return r, p
 			}
 			if taken.By, taken.Pos = s.Profile.Device.Account, uint64(reply.Pos.Index); newURL {

@@ -35,7 +35,7 @@ func outboxCommand(a *app.App) *cobra.Command {
 	}
 }
 
-// eachUnsent shows the messages of earlier sessions, each after do has had it.
+// eachUnsent calls do for each unsent message of an earlier session, and then prints the message with state.
 func eachUnsent(s *cluster.Session, state string, do func(chat.UID, profile.Unsent) error) error {
 	list, err := s.Profile.Unsent(s.Profile.Device.UID)
 	for i := 0; i < len(list) && err == nil; i++ {

@@ -74,7 +74,7 @@ prints ten new recovery codes. From then on a login needs a code. Passkeys are a
 }
 
 func addApp(ctx context.Context, s *cluster.Session, p *prover, _ []string) (r cluster.JobResult, _ error) {
-	// Without a factor the command meets every other refusal first. So nobody scans a key in vain.
+	// Try without a factor first: any refusal but BadProof then comes before the person has scanned a key.
 	if err := addFactor(ctx, s, p, cluster.Proof{}); !problem.HasCode(err, string(chat.BadProof)) {
 		return r, err
 	}
@@ -148,20 +148,30 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *prover, list []str
 	return r, err
 }
 
-func resetFactorsCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 1, overview.ResetFactorsHelp, func(ctx context.Context, s *cluster.Session, p *prover, list []string) (cluster.JobResult, error) {
-		return aboutUser(list[0], func(name string) cluster.Job { return resetFactors(p, name) })(ctx, s)
+// provingUserCommand is provingCommand for an administrator's command about the account NAME.
+func provingUserCommand(a *app.App, long string, job func(p *prover, name string) cluster.Job) *cobra.Command {
+	return provingCommand(a, 1, long, func(ctx context.Context, s *cluster.Session, p *prover, list []string) (cluster.JobResult, error) {
+		return aboutUser(list[0], func(name string) cluster.Job { return job(p, name) })(ctx, s)
 	})
 }
 
+// administer gives such a command. state and text describe the account afterwards, for programs and for people.
+func (p *prover) administer(ctx context.Context, s *cluster.Session, cmd chat.Command, name, state, text string) (cluster.JobResult, error) {
+	var reply replica.Reply
+	err := p.whenAsked(ctx, s, func() (err error) {
+		reply, err = administer(ctx, s, cmd, problem.Details{Name: name})
+		return err
+	})
+	return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: state}, name+" "+text+"."), err
+}
+
+func resetFactorsCommand(a *app.App) *cobra.Command {
+	return provingUserCommand(a, overview.ResetFactorsHelp, resetFactors)
+}
+
 func resetFactors(p *prover, name string) cluster.Job {
-	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		err := p.whenAsked(ctx, s, func() error {
-			reply, err := administer(ctx, s, chat.ResetFactors{Name: name}, problem.Details{Name: name})
-			r = cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "factors reset"},
-				name+" "+overview.FactorsReset+".")
-			return err
-		})
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		r, err := p.administer(ctx, s, chat.ResetFactors{Name: name}, name, "factors reset", overview.FactorsReset)
 		if problem.HasCode(err, string(chat.Yourself)) {
 			problem.From(err).Hint = "parley factor add replaces your own app, and takes a recovery code; or ask another administrator"
 		}
@@ -172,23 +182,13 @@ func resetFactors(p *prover, name string) cluster.Job {
 	}
 }
 
-const unlinkHelp = `Take NAME's account from the company account that it is linked to, and log it out everywhere. NAME then needs a link
+const unlinkHelp = `Unlink NAME's account from its company account, and log it out everywhere. NAME then needs a link
 from parley user reset NAME, to choose a password or to link another company account.`
 
-func unlinkCommand(a *app.App) *cobra.Command {
-	return provingCommand(a, 1, unlinkHelp, func(ctx context.Context, s *cluster.Session, p *prover, list []string) (cluster.JobResult, error) {
-		return aboutUser(list[0], func(name string) cluster.Job { return unlink(p, name) })(ctx, s)
-	})
-}
+func unlinkCommand(a *app.App) *cobra.Command { return provingUserCommand(a, unlinkHelp, unlink) }
 
 func unlink(p *prover, name string) cluster.Job {
-	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		err := p.whenAsked(ctx, s, func() error {
-			reply, err := administer(ctx, s, chat.Unlink{Name: name}, problem.Details{Name: name})
-			r = cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "unlinked"},
-				name+" is linked to no company account.")
-			return err
-		})
-		return r, err
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		return p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "is linked to no company account")
 	}
 }

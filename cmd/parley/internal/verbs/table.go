@@ -167,7 +167,7 @@ var mainVerbs = []verb{
 	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},
 	{use: "user passwd NAME", short: "Give NAME a new password, and log NAME out everywhere", command: resetPasswordCommand},
 	{use: "user reset-factors NAME", short: "Remove the second factors of NAME, who has lost them", arguments: []argument{argPerson}, command: resetFactorsCommand},
-	{use: "user unlink NAME", short: "Take NAME's account from its company account", arguments: []argument{argPerson}, command: unlinkCommand},
+	{use: "user unlink NAME", short: "Unlink NAME's account from its company account", arguments: []argument{argPerson}, command: unlinkCommand},
 	{use: "user role NAME admin|member|guest", short: "Make NAME an administrator, a member or a guest", command: roleCommand},
 
 	{use: "check FILE…", short: "Check that recorded histories are linearizable", group: groupServers, arguments: []argument{argHistories}, command: checkCommand},
