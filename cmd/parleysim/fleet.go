@@ -264,7 +264,11 @@ func (c *fleet) outcomes(ctx context.Context) func(yield func(outcome) bool) {
 		for range c.jobs {
 			workers.Go(func() {
 				for t := range tasks {
-					done <- c.try(t.order, t.seed)
+					o := c.try(t.order, t.seed)
+					done <- o
+					if c.first && o.failure != nil { // nobody will ask for a later world
+						return
+					}
 				}
 			})
 		}

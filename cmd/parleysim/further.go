@@ -18,11 +18,20 @@ const few = 4
 
 // look has seeds look for a mutant, and more of them if few find it.
 func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flags []string) (err error) {
+	t.stopped = c.first
+	known, isKnown := c.known[t.m.id]
+	if c.recheck && isKnown {
+		again, err := c.hunt.seeds(ctx, binary, []uint64{known}, true, flags...)
+		if err != nil || len(again.kills) > 0 {
+			t.bag, t.known = &bag{cpu: again.cpu}, again.kills
+			return err
+		}
+	}
 	if t.bag, err = c.hunt.seeds(ctx, binary, upTo(c.from, c.from+c.number), c.first, flags...); err != nil {
 		return err
 	}
 	enough := func() bool { return len(t.bag.kills) >= few || c.first && len(t.bag.kills) > 0 || t.policy }
-	if known := c.known[t.m.id]; !enough() && known >= uint64(c.from+c.number) {
+	if !c.recheck && !enough() && known >= uint64(c.from+c.number) {
 		again, err := c.hunt.seeds(ctx, binary, []uint64{known}, true, flags...)
 		if err != nil {
 			return err

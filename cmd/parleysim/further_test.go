@@ -46,6 +46,35 @@ esac`+"\n"+saysEnd)
 	}
 }
 
+// With --recheck, other seeds are tried only if the known one does not find the mutant, or fails without it too.
+// With --first alone, the table gets the lowest seed and no median.
+func TestSearchEndsAtTheFirstFind(t *testing.T) {
+	seed := func(n, checker string) string {
+		return `echo '{"t":"seed","seed":` + n + `,"checker":"` + checker + `"}'` + "\n"
+	}
+	both := `*--seeds=7*) ` + seed("7", "") + `;; *--seeds=8*) ` + seed("8", "raft") + ";; esac\n" + saysEnd
+	mutated := program(t, `case "$*" in *--seeds=0-9*) `+seed("0", "")+seed("1", "raft")+`;; *--seeds=9*) `+seed("9", "raft")+";; "+both)
+	clean := program(t, `case "$*" in *--seeds=1*) `+seed("1", "")+`;; *--seeds=9*) `+seed("9", "")+";; "+both)
+	for _, c := range []struct {
+		recheck      bool
+		known, finds uint64
+		tried        int
+	}{{true, 9, 9, 0}, {true, 7, 1, 2}, {true, 8, 1, 2}, {false, 9, 1, 2}} {
+		m := mutantsCommand{number: 10, first: true, recheck: c.recheck, known: map[string]uint64{"M1": c.known}}
+		m.clean, m.profile, m.patience = clean, "std", time.Minute
+		tr := trial{m: &mutant{id: "M1"}}
+		if err := m.look(t.Context(), mutated, &tr, nil); err != nil {
+			t.Fatal(err)
+		}
+		if kills := tr.kills(); len(kills) != 1 || kills[0].Seed != c.finds || tr.bag.tried != c.tried {
+			t.Errorf("%+v: tried %d, kills %+v", c, tr.bag.tried, kills)
+		}
+		if !c.recheck && strings.Join(tr.row()[2:5], " | ") != "1 | 1 of 2 | –" {
+			t.Errorf("row %q", tr.row())
+		}
+	}
+}
+
 // The seed that found a mutant is read from its row.
 func TestKnownSeedsAreInTheTable(t *testing.T) {
 	root := t.TempDir()

@@ -90,7 +90,7 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"shrink --seed=1 --no-checker=order", exitUsage, "mean nothing here"},
 		{"shrink --seed=1", exitNo, "nothing is wrong in this world"},
 		{"mutants --seeds=0", exitUsage, "want at least 1"},
-		{"mutants M01 --table --first", exitUsage, "--table wants all seeds"},
+		{"mutants M01 --table --recheck", exitUsage, "--table wants all seeds"},
 		{"explore --nodes=9", exitUsage, "9 nodes"},
 		{"explore --rollbacks=some", exitUsage, "use quick, all, or one of rollback-small"},
 		{"explore --rollbacks=quick --crashes=2", exitUsage, "--crashes does not apply"},

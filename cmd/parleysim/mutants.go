@@ -38,6 +38,7 @@ type mutantsCommand struct {
 	sentinels bool
 	survivors bool
 	first     bool
+	recheck   bool
 	units     bool
 	small     bool
 	ablate    bool
@@ -87,6 +88,7 @@ A bug of your own needs no header and no number: change the code, and
 	f.BoolVar(&c.sentinels, "sentinels", false, "only a quick sample, each until it is found")
 	f.BoolVar(&c.survivors, "survivors", false, "also those that are marked as survivors; they never fail the run")
 	f.BoolVar(&c.first, "first", false, "go on to the next when one is found")
+	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md before all others. Implies --first")
 	f.BoolVar(&c.units, "units", true, "also ask the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also make the first world that finds one small")
 	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers are needed to find each, and write that into sim/mutants/results.md")
@@ -103,6 +105,7 @@ type trial struct {
 	harness string // class harness: the test that failed
 	policy  bool   // the policy test saw it
 	seen    bool   // by unit tests, too
+	stopped bool   // at the first seed that found it, so the seeds do not tell how rare it is
 	small   *size
 	only    []string // kinds of faults and checkers without which nothing finds it
 	took    time.Duration
@@ -127,8 +130,8 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 		return usage("--seeds and --jobs: want at least 1; --from: at least 0")
 	case c.shard < 1 || c.shard > c.shards:
 		return usage("--shard=%d --shards=%d: want a shard from 1 to the number of shards", c.shard, c.shards)
-	case c.table && (c.sentinels || c.first || c.from > 0):
-		return usage("--table wants all seeds")
+	case c.table && (c.sentinels || c.recheck || c.from > 0):
+		return usage("--table wants all seeds in order, from 0 on: leave out --sentinels, --recheck and --from")
 	case c.patches != "" && (c.table || c.ablate || c.sentinels):
 		return usage("--table, --ablate and --sentinels are about sim/mutants, not about --patches")
 	}
@@ -137,6 +140,9 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 	}
 	if c.sentinels {
 		ids, c.first = append(ids, sentinels...), true
+	}
+	if c.recheck {
+		c.first = true
 	}
 	if c.table {
 		c.survivors = true
@@ -345,7 +351,7 @@ func (t *trial) line() string {
 		first, spoke = strconv.FormatUint(t.kills()[0].Seed, 10), strings.Join(checkers(t.kills()), ", ")
 		cpu = t.cpu()
 	}
-	if t.bag != nil {
+	if t.bag != nil && t.bag.tried > 0 {
 		found = fmt.Sprintf("%d of %d", len(t.bag.kills), t.bag.tried)
 	}
 	line := fmt.Sprintf("%-4s %-12s %6s %9s %-34s %-28s %-5s %6.1f", t.m.id, t.m.class, first, found, spoke, t.m.expects, yes(t.seen), cpu.Seconds())

@@ -113,7 +113,10 @@ func (t *trial) row() []string {
 	if all := t.kills(); len(all) > 0 {
 		first, spoke, cpu = fmt.Sprint(all[0].Seed), strings.Join(checkers(all), ", "), fmt.Sprintf("%.1f", t.cpu().Seconds())
 	}
-	if found > 0 {
+	switch {
+	case found > 0 && t.stopped:
+		median = "–"
+	case found > 0:
 		median = medianSeeds(found, t.bag.tried)
 	}
 	if t.m.policy != "" && t.policy {
