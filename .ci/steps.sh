@@ -20,6 +20,7 @@ finish_step() {
 
 # run_steps REPEAT [--list | NAME…] runs the named steps, or all. It goes on after a failure, and ends with a table.
 # REPEAT is the command that, followed by a step's name, runs that step again in the same way.
+# shellcheck disable=SC2089,SC2090 # Go reads the quotes in GOFLAGS
 run_steps() {
 	local repeat=$1 name i table='' failed='' pids=()
 	shift

@@ -15,11 +15,11 @@ import (
 	"parley/realnet/realnettest"
 )
 
-var missed = flag.Int("missed", 3000, "messages that a replica misses in TestCatchUp")
+var missed = flag.Int("missed", 3000, "messages that a replica misses in TestCatchUpByLogAndSnapshot")
 
 // A replica that was down while many messages passed has all of them soon after it is back: from the
 // log, and from a snapshot in pieces when the others have cut theirs.
-func TestCatchUp(t *testing.T) {
+func TestCatchUpByLogAndSnapshot(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	for _, way := range []struct {

@@ -8,7 +8,7 @@ import (
 
 // A server that gets one entry at a time needs over a minute to catch up. It serves a download then, and the world waits for that.
 func TestDownloadFromAServerFarBehind(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	if r := Run(withUniqueIdentifiers(55102964, Std)); r.Failure != nil {
 		t.Error(r.Failure)
@@ -17,7 +17,7 @@ func TestDownloadFromAServerFarBehind(t *testing.T) {
 
 // In this world the log is so short that a server needs one snapshot after another. It takes an upload once the load ends.
 func TestUploadAtAServerThatTheLoadOutruns(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	if r := Run(withUniqueIdentifiers(60206528, Std)); r.Failure != nil {
 		t.Error(r.Failure)

@@ -193,7 +193,7 @@ func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
 
 // What struck is a plan of its own, which no longer depends on who leads or on what happens, and runs the same.
 func TestThePinnedPlanRunsTheSame(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	t.Parallel()
 	waited := 0
 	for seed := range uint64(24) {

@@ -31,7 +31,7 @@ const catchUpMemory = 300 << 20
 //
 //	go test ./cmd/parleyd -run TestCatchUp -count=1 -v -timeout 1h -missed 1000000
 func TestCatchUp(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := cluster(t, 3)
 	leader := s.leader()

@@ -19,8 +19,8 @@ import (
 
 // Three servers hold three different states, and none is known to be right. A person condemns two of them, and the
 // third fills them again; all of them cannot be condemned.
-func TestAPersonSettlesADraw(t *testing.T) {
-	tier.Slow(t)
+func TestOperatorSettlesADraw(t *testing.T) {
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := cluster(t, 3)
 	s.killWhenLevel()

@@ -23,7 +23,7 @@ import (
 // to be backed up, and names the command that has everything else. In the place of the message people see that it was lost; if
 // it was in the log only, nothing but the list says so.
 func TestADamagedLastCopyGivesWhatIsSound(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	for _, stored := range []bool{true, false} {
 		t.Run(fmt.Sprintf("in the rows %t", stored), func(t *testing.T) { damagedLastCopy(t, stored) })

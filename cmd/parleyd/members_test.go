@@ -172,7 +172,7 @@ func (w *writer) compare(t *testing.T) {
 // While people write, a cluster grows, shrinks, gets new machines and addresses, and loses its majority. They were told the first
 // server's address only. With -v it says how long they had to wait in each step.
 func TestMembersChangeUnderLoad(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s, token := alone(t)
 	writers := []*writer{newWriter(t, "ada", s.addresses), newWriter(t, "bob", s.addresses)}
@@ -281,7 +281,7 @@ func TestJoinNeedsItsCode(t *testing.T) {
 
 // A server was away while both others were replaced, and comes back at a new address. It says whom it cannot reach; --peer helps.
 func TestServerThatWasAway(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := cluster(t, 3)
 	s.level()

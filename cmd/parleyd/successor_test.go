@@ -100,7 +100,7 @@ func TestOldServersStopForGood(t *testing.T) {
 
 // A backup that is restored at a member's address stops the old servers when they return, before they elect a leader.
 func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := downCluster(t)
 	file := filepath.Join(t.TempDir(), "backup")
@@ -113,7 +113,7 @@ func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
 
 // Neither a recovered copy nor a backup at the address of a member that is down stops a cluster that runs, also after its restart.
 func TestDrillsStopNobody(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "servers")
 	t.Parallel()
 	s := downCluster(t)
 	file := filepath.Join(t.TempDir(), "backup")

@@ -20,8 +20,7 @@ var rotStride = flag.Int("rot", tier.Size(397, 199), "TestRot flips every so man
 // Whichever bit of whichever file rots, whether its saves are in the WAL or in the database, the store is what it was, or
 // says that it is damaged and what to do. It is never another one.
 func TestRot(t *testing.T) {
-	tier.Slow(t)
-	tier.Again(t, "sweeps")
+	tier.Nightly(t, "sweeps")
 	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
 	for _, end := range []string{"database", "WAL"} {
 		t.Run(end, func(t *testing.T) {

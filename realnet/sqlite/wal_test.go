@@ -42,7 +42,7 @@ func walSize(t *testing.T, dir string) int64 {
 
 // The WAL is emptied again and again, with nobody reading and with readers who overlap without end.
 func TestWALIsBounded(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "sweeps")
 	for name, readers := range map[string]int{"no readers": 0, "three readers": 3} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(scratch(t), "data")

@@ -40,7 +40,7 @@ func (p *tab) lookIfAsked(scene string) {
 // Ctrl+K jumps, also without a server, and searches with filters in the browser's time zone. Escape marks a conversation as read
 // once it has nothing to close.
 func TestSwitcherFiltersAndEscape(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	again := c.serveAlone()
 	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})

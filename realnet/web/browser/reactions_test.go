@@ -76,7 +76,7 @@ func TestReactionsAcrossKilledLeader(t *testing.T) {
 
 // Reacting, the picker and pins need no mouse, and no room at 360 pixels. Names stay text.
 func TestReactionsByKeysAndByFinger(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
 	run(t, program(t, "parleyd"), "set", "max-reactions", "4", "--data", c.dir(1))
 	bob := c.named("bob", markup)

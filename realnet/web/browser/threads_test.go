@@ -59,7 +59,7 @@ func (p *tab) hasUnreadReplies(root chat.Result, following bool, unread int) {
 // Two people talk in a thread while the leader is killed: one with the keyboard alone, the other on a phone. Each reply is there once,
 // and the room has only the one that was also sent to it.
 func TestThreadWhileTheLeaderIsKilled(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "page")
 	c := startCluster(t, 3)
 	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
 	adasRoom, adasThread := ada.roomAndThread()
