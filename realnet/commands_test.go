@@ -308,6 +308,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.SetNotify:
 			c.Settings.QuietDays = 0
 			older = append(older, c)
+		case chat.Refreshed:
+			c.Claims.OldSession = false
+			older = append(older, c)
 		case chat.CleanRooms:
 			c.Spam = false
 			older = append(older, c)

@@ -92,7 +92,11 @@ func (s *State) originOf(x execution, a *account) origin {
 		g, _ := s.grantOf(a, p.Way, x.at.Time)
 		return g.origin
 	case ByProvider:
-		return origin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + freshNs}
+		o := origin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + freshNs}
+		if p.Claims.OldSession {
+			o.freshUntil = 0
+		}
+		return o
 	default:
 		return origin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + freshNs}
 	}
@@ -121,6 +125,10 @@ func (Prove) apply(s *State, x execution) {
 		return
 	}
 	if x.out.Result = a.refusal(x.at, cmp.Or(s.refuseProof(x, a), s.refuseLinking(a, way))); x.out.Result.Code != OK {
+		return
+	}
+	if x.evidence.proof().Claims.OldSession {
+		x.out.Result.Code = ProofNeeded
 		return
 	}
 	in, hasAge := s.signInOf(x.device)

@@ -45,6 +45,7 @@ type Claims struct {
 	Session      string // the provider's, for its logouts
 	IssuedAt     int64  // Unix seconds
 	RefreshToken string // empty: the provider gave none
+	OldSession   bool   // the provider has recognized the browser, and not asked lately who uses it
 }
 
 // The refusals of company sign-in.
@@ -265,12 +266,19 @@ func (r *reader) provider() Provider {
 
 func (c *Claims) appendTo(b []byte) []byte {
 	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
-	b = appendText(appendText(appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted), c.Username), c.DisplayName)
+	if b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted); c.OldSession {
+		b[len(b)-1] |= 2 // the two flags share a byte
+	}
+	b = appendText(appendText(b, c.Username), c.DisplayName)
 	return appendText(appendNumber(appendText(b, c.Session), zigzag(c.IssuedAt)), c.RefreshToken)
 }
 
 func (r *reader) claims() Claims {
-	return Claims{r.text(), r.text(), r.text(), readList(r, 1, r.text), r.flag(), r.text(), r.text(), r.text(), unzigzag(r.number()), r.text()}
+	subject, address, domain, groups, flags := r.text(), r.text(), r.text(), readList(r, 1, r.text), r.byte()
+	if flags > 3 {
+		r.fail(errCanonical)
+	}
+	return Claims{subject, address, domain, groups, flags&1 != 0, r.text(), r.text(), r.text(), unzigzag(r.number()), r.text(), flags&2 != 0}
 }
 
 var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("id"), blobColumns("config")...)}

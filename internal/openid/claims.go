@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"golang.org/x/oauth2"
@@ -71,6 +72,7 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 	} else if nonce != "" {
 		return Person{}, errors.New("the provider has sent no ID token: it must allow the scope openid")
 	}
+	oldSession := nonce != "" && c.isOldSession(d, all)
 	if d.provider.UserInfoEndpoint() != "" && c.needsUserInfo(all) {
 		if all, err = withUserInfo(ctx, d, tokens.AccessToken, all); err != nil {
 			return Person{}, err
@@ -80,8 +82,20 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 	if person.Subject == "" {
 		return Person{}, errors.New("the provider has named no subject (sub, or oid at Entra)")
 	}
-	person.RefreshToken = tokens.RefreshToken
+	person.RefreshToken, person.OldSession = tokens.RefreshToken, oldSession
 	return person, nil
+}
+
+// recentSec is how long before its ID token a person may have signed in at the provider, if that is to be a fresh proof.
+const recentSec = 600
+
+// isOldSession compares two times of the provider's own clock. A browser can take max_age out of the address, so a missing auth_time
+// counts as old if the provider offers that claim. Other providers are trusted, or their people could never give a fresh proof.
+// So is Google, which cannot be asked for a new sign-in.
+func (c *Client) isOldSession(d *discovery, idToken claimSet) bool {
+	signedIn := idToken.number("auth_time")
+	canTell := c.vendor != google && (signedIn != 0 || slices.Contains(d.Claims, "auth_time"))
+	return canTell && idToken.number("iat")-signedIn > recentSec
 }
 
 func (c *Client) groupsClaim() string { return cmp.Or(c.options.GroupsClaim, "groups") }

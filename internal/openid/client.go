@@ -42,13 +42,14 @@ type discovery struct {
 
 	Keys        string   `json:"jwks_uri"`
 	Scopes      []string `json:"scopes_supported"`
+	Claims      []string `json:"claims_supported"`
 	Algorithms  []string `json:"id_token_signing_alg_values_supported"`
 	AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
 }
 
 const (
-	keepDiscovery = time.Hour   // and so a key that the provider has withdrawn
-	keepFailure   = time.Second // strangers can ask for a discovery
+	keepDiscovery = time.Hour   // a key that the provider has withdrawn works for so long
+	keepFailure   = time.Second // so that strangers cannot make a server flood the provider
 )
 
 // New returns a Client. It sends nothing until it is used.
@@ -142,11 +143,11 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 	params := []oauth2.AuthCodeOption{oidc.Nonce(nonceOf(challenge)),
 		oauth2.SetAuthURLParam("code_challenge", challenge), oauth2.SetAuthURLParam("code_challenge_method", "S256")}
 	var prompt []string
-	if fresh {
-		prompt = []string{"login"}
+	if fresh && c.vendor != google { // max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1)
+		params, prompt = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2))), []string{"login"}
 	}
 	switch {
-	case c.vendor == google: // it has no prompt "login"
+	case c.vendor == google: // it gives a refresh token only with a consent
 		params, prompt = append(params, oauth2.AccessTypeOffline), []string{"consent"}
 	case c.vendor == entra: // "consent" locks people out where only administrators may consent
 	case slices.Contains(config.Scopes, oidc.ScopeOfflineAccess): // OpenID Connect Core, section 11

@@ -165,22 +165,46 @@ func TestQuirksOfTheAddress(t *testing.T) {
 		issuer  string
 		offered []string
 		fresh   bool
-		want    string // scope, prompt and access_type
+		want    string // scope, prompt, and access_type or max_age
 	}{
 		{"", nil, false, "openid email profile offline_access|consent|"},
-		{"", nil, true, "openid email profile offline_access|login consent|"},
+		{"", nil, true, "openid email profile offline_access|login consent|300"},
 		{"", []string{"openid", "groups"}, false, "openid email profile groups||"},
 		{googleIssuer, nil, true, "openid email profile|consent|offline"},
 		{entraIssuer, nil, false, "openid email profile offline_access||"},
-		{entraIssuer, nil, true, "openid email profile offline_access|login|"},
+		{entraIssuer, nil, true, "openid email profile offline_access|login|300"},
 	} {
 		f := start(t, row.issuer, Options{})
 		f.behave(behavior{Discovery: claims{"scopes_supported": row.offered}})
 		address, err := f.Address(t.Context(), "a&prompt=none", "challenge", row.fresh)
 		u, _ := url.Parse(address)
 		q := u.Query()
-		if q.Get("scope")+"|"+q.Get("prompt")+"|"+q.Get("access_type") != row.want || q.Get("state") != "a&prompt=none" || q.Get("redirect_uri") != "https://chat.test/signin" {
+		if q.Get("scope")+"|"+q.Get("prompt")+"|"+q.Get("access_type")+q.Get("max_age") != row.want || q.Get("state") != "a&prompt=none" || q.Get("redirect_uri") != "https://chat.test/signin" {
 			t.Errorf("%+v: %s, %v", row, address, err)
+		}
+	}
+}
+
+// A sign-in is fresh only if the provider has asked lately who it is, or cannot tell.
+func TestAuthTime(t *testing.T) {
+	offers := claims{"claims_supported": []string{"sub", "auth_time"}}
+	for _, row := range []struct {
+		name, issuer string
+		behavior
+		old bool
+	}{
+		{"just now", "", behavior{Discovery: offers}, false},
+		{"ten minutes before, by its own clock", "", token(claims{"iat": 1600, "auth_time": 1000}), false},
+		{"a second earlier", "", token(claims{"iat": 1600, "auth_time": 999}), true},
+		{"offered, but left out", "", behavior{Discovery: offers, IDToken: claims{"auth_time": nil}}, true},
+		{"only in UserInfo", "", behavior{Discovery: offers, IDToken: claims{"auth_time": nil, "email": nil}, UserInfo: claims{"auth_time": in(0)}}, true},
+		{"not offered", "", token(claims{"auth_time": nil}), false},
+		{"Google", googleIssuer, token(claims{"auth_time": in(-time.Hour)}), false},
+	} {
+		f := start(t, row.issuer, Options{})
+		f.behave(row.behavior)
+		if p, err := f.signIn(t.Context()); err != nil || p.OldSession != row.old {
+			t.Errorf("%s: the session is old: %t, %v", row.name, p.OldSession, err)
 		}
 	}
 }
@@ -249,15 +273,28 @@ func TestBadAnswersAreRefused(t *testing.T) {
 	}
 }
 
+// expiring is a context whose deadline passes when it is cancelled.
+type expiring struct{ context.Context }
+
+func (c expiring) Err() error { return context.Cause(c.Context) }
+
+// silentAt makes an endpoint hang. The deadline of the context that it returns passes once a request has arrived there.
+func (f fixture) silentAt(t *testing.T, path string) context.Context {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	b := at(path, func(w http.ResponseWriter, r *http.Request) {
+		cancel(context.DeadlineExceeded)
+		oidctest.Hang(w, r)
+	})
+	b.IDToken = claims{"email": nil} // so that UserInfo is asked
+	f.behave(b)
+	return expiring{ctx}
+}
+
 // A call ends with its context, whichever endpoint is silent.
 func TestSilentProvider(t *testing.T) {
 	for _, path := range []string{oidctest.DiscoveryPath, oidctest.TokenPath, oidctest.KeysPath, oidctest.UserInfoPath} {
-		f, b := start(t, "", Options{}), at(path, oidctest.Hang)
-		b.IDToken = claims{"email": nil}
-		f.behave(b)
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		_, err := f.signIn(ctx)
-		cancel()
+		f := start(t, "", Options{})
+		_, err := f.signIn(f.silentAt(t, path))
 		wantError(t, err, chat.ProviderAway, "no answer in time")
 	}
 }
@@ -265,10 +302,7 @@ func TestSilentProvider(t *testing.T) {
 // A provider whose configuration can be read, but which gives no answer to a code, does not pass Check.
 func TestCheckOfSilentProvider(t *testing.T) {
 	f := start(t, "", Options{})
-	f.behave(at(oidctest.TokenPath, oidctest.Hang))
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	wantError(t, f.Check(ctx, oidctest.ClientSecret), chat.ProviderAway, "no answer in time")
+	wantError(t, f.Check(f.silentAt(t, oidctest.TokenPath), oidctest.ClientSecret), chat.ProviderAway, "no answer in time")
 }
 
 // A used code is refused, and the provider sees it only as often as a browser has sent it.
@@ -288,8 +322,12 @@ func TestReplayedCode(t *testing.T) {
 func TestKeysAreFetchedAgainAfterRotation(t *testing.T) {
 	t.Parallel()
 	f := start(t, "", Options{})
-	for range 2 {
+	for fetched := range 2 {
 		_, err := f.signIn(t.Context())
+		// For a moment after a fetch of the keys, go-oidc reuses its result in place of a new one.
+		for tries := 0; err != nil && f.mock.Requests(oidctest.KeysPath) == fetched && tries < 1000; tries++ {
+			_, err = f.signIn(t.Context())
+		}
 		wantError(t, err, chat.OK, "")
 		f.mock.RotateKey()
 	}

@@ -44,13 +44,22 @@ func TestRealProviders(t *testing.T) {
 			proctest.Output(t, set)
 
 			p := open(t, page)
-			p.follow("button", "Continue with Acme")
-			p.until("(all(`[name=${$[0]}]`)[0].value = $[1]) && (all('[name=password]')[0].value = 'verysecure')", provider.nameField, name)
-			for _, label := range provider.buttons {
-				p.follow("button", label)
+			signIn := func() {
+				p.follow("button", "Continue with Acme")
+				p.until("(all(`[name=${$[0]}]`)[0].value = $[1]) && (all('[name=password]')[0].value = 'verysecure')", provider.nameField, name)
+				for _, label := range provider.buttons {
+					p.follow("button", label)
+				}
 			}
+			signIn()
 			p.click("Start chatting")
 			p.sees("#account", name)
+
+			p.forgetProof()
+			p.openWays("Create a single-use password")
+			signIn() // the provider asks again, and its auth_time makes the proof fresh
+			p.sees(".secret", "-")
+			p.click("Done")
 
 			before := strings.Count(log.String(), provider.issues)
 			realnettest.Until(t, "three refreshes", func() bool { return strings.Count(log.String(), provider.issues) >= before+3 })

@@ -147,7 +147,7 @@ func (m *Model) behind(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof
 	}
-	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000), m.at.Time + freshFor}
+	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000), when(!p.Claims.OldSession, m.at.Time+freshFor)}
 }
 
 func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
@@ -235,7 +235,7 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	if p.Way != chat.ByProvider && p.Way != chat.ByPasskey && m.passwordChanged(e, a) {
 		return refusal(chat.Retry)
 	}
-	if r := cmp.Or(m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way))); r.Code != chat.OK {
+	if r := cmp.Or(m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded))); r.Code != chat.OK {
 		return r
 	}
 	if d.proof = m.behind(a, p); !d.hasAge || m.refuseWay(a, p.Way) == chat.OK {

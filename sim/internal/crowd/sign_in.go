@@ -83,6 +83,7 @@ func (c *signInCrowd) proof(name string, way chat.Way) *proofs.Proof {
 		return proofs.Enrolment(c.next(), c.oneIn(2), c.pos())
 	case chat.ByProvider:
 		p = c.world.Provider().Authorize(c.person(name), c.model.Provider().Issuer)
+		p.Grant.OldSession = p.Grant.IssuedAt%5 == 0
 	}
 	c.used[name] = append(c.used[name], p)
 	return p

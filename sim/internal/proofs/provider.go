@@ -40,6 +40,8 @@ type Grant struct {
 	Denied   bool          // a refresh was answered with invalid_grant
 	Told     []chat.Claims // to servers: first for the code, then for each refresh
 
+	OldSession bool // the person was not asked to sign in again
+
 	token string // the refresh token that works
 }
 
@@ -106,6 +108,7 @@ func (who *Person) Claims() chat.Claims {
 
 func (g *Grant) tell(newToken bool) chat.Claims {
 	c := g.Person.Claims()
+	c.OldSession = g.OldSession
 	if c.Session, c.IssuedAt = g.Session, g.IssuedAt; newToken {
 		g.token = fmt.Sprint(g.Session, ".", len(g.Told))
 		c.RefreshToken = g.token

@@ -36,7 +36,8 @@ export async function leaveForProvider(purpose) {
   /** @type {Trip} */
   const trip = { ...purpose, from, state: base64url(randomBytes(32)), verifier: base64url(randomBytes(32)), device: state.device };
   const challenge = base64url(await crypto.subtle.digest('SHA-256', utf8(trip.verifier)));
-  const answer = await request('POST', '/api/provider', { state: trip.state, challenge, fresh: Boolean(trip.fresh) });
+  const fresh = trip.fresh ?? from.startsWith('/approve'); // or the approval would need a second trip
+  const answer = await request('POST', '/api/provider', { state: trip.state, challenge, fresh });
   if (answer.code) throw new Refusal(answer.code, answer);
   sessionStorage.setItem(TRIP, JSON.stringify(trip));
   location[location.pathname === '/signin' ? 'replace' : 'assign'](answer.address);
