@@ -15,7 +15,7 @@ import (
 )
 
 // A ts has the second of a message's date, and then the last six digits of its number. So it never changes, and leads back to the
-// message without an index. An export cannot lend its ts, because each depends on the dates of later messages.
+// message without an index. The ts of an export would not do, because it may change with later messages. Calls may still give one.
 const tsNumbers = 1_000_000
 
 func tsOf(dateMs int64, seq uint64) string {
@@ -53,17 +53,65 @@ func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
 	return t.Messages[0], nil
 }
 
-// message finds the message with a ts. The second must fit too, so a ts from before a restore does not name a new message.
+// message finds the message with a ts.
 func (c *apiCall) message(in apiChannel, ts string) (chat.Message, error) {
-	seconds, number, ok := parseTS(ts)
-	for millions := int64(in.Last / tsNumbers); ok && millions >= 0; millions-- {
-		if seq := uint64(millions)*tsNumbers + number; in.First <= seq && seq <= in.Last {
-			if m, err := c.messageAt(in, seq); err != nil || uint64(max(m.Date, 0)/1000) == seconds {
-				return m, err
-			}
+	seconds, millionths, ok := parseTS(ts)
+	if !ok {
+		return chat.Message{}, errNoMessage
+	}
+	m, _, err := c.locate(in, seconds, millionths)
+	return m, err
+}
+
+// locate reads a ts as this API writes it. The second must fit too, so a ts from before a restore does not name a new message.
+// Failing that, it reads the ts as a date, as Slack and exports write it. With errNoMessage, seq is the first message since that date.
+func (c *apiCall) locate(in apiChannel, seconds, millionths uint64) (m chat.Message, seq uint64, err error) {
+	for millions := int64(in.Last / tsNumbers); millions >= 0; millions-- {
+		if seq = uint64(millions)*tsNumbers + millionths; seq < in.First || seq > in.Last {
+			continue
+		}
+		if m, err = c.messageAt(in, seq); err != errNoMessage && (err != nil || uint64(max(m.Date, 0)/1000) == seconds) {
+			return m, seq, err
 		}
 	}
-	return chat.Message{}, errNoMessage
+	dateMs := int64(seconds*1000 + millionths/1000)
+	if seq, err = c.firstSince(in, dateMs); err != nil || seq > in.Last {
+		return chat.Message{}, seq, cmp.Or(err, errNoMessage)
+	}
+	around, err := c.read(in, replica.History{Before: seq + 2, Limit: 32})
+	if err == nil {
+		m, err = onlyOneAt(dateMs, seq, around.Messages)
+	}
+	return m, seq, err
+}
+
+// firstSince returns the number of the first message that is not older than a date, if the dates are in order.
+func (c *apiCall) firstSince(in apiChannel, dateMs int64) (uint64, error) {
+	from, to := in.First, in.Last+1
+	for from < to {
+		middle := (from + to) / 2
+		if m, err := c.messageAt(in, middle); err != nil && err != errNoMessage { // one that was erased just now counts as old
+			return 0, err
+		} else if m.Date < dateMs {
+			from = middle + 1
+		} else {
+			to = middle
+		}
+	}
+	return from, nil
+}
+
+// onlyOneAt returns message seq if it has a date, and no message around it can be meant. An export gives each message a millisecond of
+// its own, so it moves those of a burst to later ones.
+func onlyOneAt(dateMs int64, seq uint64, around []chat.Message) (chat.Message, error) {
+	i := slices.IndexFunc(around, func(m chat.Message) bool { return m.Seq == seq && m.Date == dateMs })
+	mayBeMeant := func(m chat.Message) bool {
+		return m.Seq > seq && m.Date == dateMs || m.Seq < seq && m.Date+int64(seq-m.Seq) > dateMs
+	}
+	if i < 0 || slices.ContainsFunc(around, mayBeMeant) {
+		return chat.Message{}, errNoMessage
+	}
+	return around[i], nil
 }
 
 // threadRoot finds the first message of a thread by the ts of any of its messages.
@@ -83,23 +131,13 @@ func (c *apiCall) boundary(in apiChannel, argument string, orAt bool) (uint64, e
 	} else if seconds+millionths == 0 {
 		return 0, nil
 	}
-	if m, err := c.message(in, c.args[argument]); err == nil && !orAt {
-		return m.Seq + 1, nil
-	} else if err != errNoMessage {
-		return m.Seq, err
+	_, seq, err := c.locate(in, seconds, millionths)
+	if err == errNoMessage {
+		return seq, nil
+	} else if !orAt {
+		seq++
 	}
-	from, to := in.First, in.Last+1
-	for from < to {
-		middle := (from + to) / 2
-		if m, err := c.messageAt(in, middle); err != nil && err != errNoMessage { // one that was erased just now counts as old
-			return 0, err
-		} else if m.Date*1000 < int64(seconds*tsNumbers+millionths) {
-			from = middle + 1
-		} else {
-			to = middle
-		}
-	}
-	return from, nil
+	return seq, err
 }
 
 // apiSpan is the messages that a call asks for.

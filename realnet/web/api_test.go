@@ -168,6 +168,30 @@ func TestAPIMessages(t *testing.T) {
 	contains(t, b.ok("chat.getPermalink", "channel", in, "message_ts", reply).get("permalink"), b.url+"/#/c/", "/t/3/4")
 }
 
+// A ts from Slack or from an export finds its message by the date, unless it may mean another one.
+func TestAPIFindsATSByItsDate(t *testing.T) {
+	room, b := botInOps(t, 1)
+	im, err := realnet.OpenImport(t.Context(), room.c.Dir(0))
+	check(t, err)
+	defer im.Close()
+	bob := operateOn(t, room.c, chat.ImportAccount{Source: "U1", Name: "bob", Role: chat.AsMember}).UID
+	id := operateOn(t, room.c, chat.BeginImport{Source: "C1", Name: "#old"}).Conversation
+	for i, date := range []int64{10_000, 20_123, 30_500, 30_500, 30_501, 40_007} {
+		_, err := im.Messages(t.Context(), []chat.ImportMessage{{Conversation: id, Seq: uint64(i + 1), Mark: fmt.Sprint(i), Author: bob, Date: date, Body: fmt.Sprint(date)}})
+		check(t, err)
+	}
+	operateOn(t, room.c, chat.FinishImport{Conversation: id, Name: "#old", Members: []chat.UID{bob}, Owners: []chat.UID{bob}})
+	for ts, text := range map[string]string{"10.000002": "10000|", "20.123456": "20123|", "40.007000": "40007|"} {
+		b.ok("conversations.replies", "channel", "old", "ts", ts).has("messages.*.text", text)
+		b.ok("conversations.history", "channel", "old", "oldest", ts, "latest", ts, "inclusive", "1").has("messages.*.text", text)
+	}
+	for _, ts := range []string{"9.000000", "20.124000", "30.500000", "30.501000", "30.502000", "50.000000"} {
+		b.fails("message_not_found", "chat.getPermalink", "channel", "old", "message_ts", ts)
+	}
+	b.ok("conversations.join", "channel", "old")
+	b.ok("chat.postMessage", "channel", "old", "text", "hi", "thread_ts", "20.123456").has("message.thread_ts", tsOf(20_123, 2))
+}
+
 // Lists come in pages, an id from before a conversation's first message stays good, and imported ids are known.
 func TestAPIDirectory(t *testing.T) {
 	room, b := botInOps(t, 1)
