@@ -155,16 +155,19 @@ func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Doma
 
 // noteName lets the status tell who still uses the name of an earlier domain.
 func (h *handler) noteName(r *http.Request) {
-	if r.TLS == nil {
-		return
+	if r.TLS != nil {
+		h.gateway.Certificates().NoteUse(r.TLS.ServerName, userOf(r))
 	}
-	by := certs.Other
-	if r.Method == http.MethodPost && strings.HasPrefix(r.URL.Path, hooksPath) {
-		by = certs.Webhook
-	} else if r.URL.Path == "/api/socket" {
-		by = certs.Page
+}
+
+func userOf(r *http.Request) certs.User {
+	switch at := r.URL.Path; {
+	case r.Method == http.MethodPost && strings.HasPrefix(at, hooksPath), apiMethods[strings.TrimPrefix(at, "/api/")] != nil:
+		return certs.Program
+	case at == "/api/socket":
+		return certs.Page
 	}
-	h.gateway.Certificates().NoteUse(r.TLS.ServerName, by)
+	return certs.Other
 }
 
 // listenForDomain tries until it has the port, or ctx ends.

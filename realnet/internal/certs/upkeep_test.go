@@ -69,7 +69,7 @@ func TestOldNames(t *testing.T) {
 		by          User
 		left, later time.Duration
 		warnings    int
-	}{{Webhook, 60 * day, 0, 0}, {Webhook, 13 * day, 0, 1}, {Page, day, 2 * day, 1}, {Other, day, 0, 0}, {Webhook, 13 * day, 9 * day, 0}} {
+	}{{Program, 60 * day, 0, 0}, {Program, 13 * day, 0, 1}, {Page, day, 2 * day, 1}, {Other, day, 0, 0}, {Program, 13 * day, 9 * day, 0}} {
 		d, cluster, status := &chat.Domain{Name: "new.test"}, new(Cluster), &wire.StatusReply{Domain: &wire.DomainStatus{}}
 		for _, name := range []string{"old.test", "n1.old.test", "new.test", "n1.new.test"} {
 			d.Certificates = append(d.Certificates, chat.Certificate{Name: name, Chain: "x", Server: 1, NotAfterMs: time.Now().Add(c.left).UnixMilli()})

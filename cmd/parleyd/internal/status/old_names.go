@@ -47,7 +47,7 @@ func (v *siteView) PrintOldNames(w io.Writer, present string) {
 			cli.Either(old.NotAfter < time.Now().UnixMilli(), "STOPPED working", "stops working"), date(old.NotAfter), old.uses())
 	}
 	if len(v.Domain.OldNames) > 0 {
-		fmt.Fprintf(w, "  Put %s into the URLs of all webhooks. People sign in there, install the page anew, and turn notifications on again.\n", present)
+		fmt.Fprintf(w, "  Put %s into the URLs of all webhooks and bots. People sign in there, install the page anew, and turn notifications on again.\n", present)
 	}
 	for _, server := range slices.Sorted(maps.Keys(v.Domain.Flags)) {
 		fmt.Fprintf(w, "%s was started with --domain %s: take that out of its command, or its next start undoes the change to %s\n",
@@ -59,7 +59,7 @@ func (v oldNameView) uses() string {
 	var list []string
 	for i, ms := range []int64{v.WebhookMs, v.PageMs, v.OtherMs} {
 		if ms != 0 {
-			list = append(list, fmt.Sprintf("by %s on %s", []string{"a webhook", "a page", "some visitor"}[i], date(ms)))
+			list = append(list, fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "a page", "some visitor"}[i], date(ms)))
 		}
 	}
 	return cli.Either(list == nil, "not used since the change, or since the servers started", "last used "+strings.Join(list, ", "))
