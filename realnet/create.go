@@ -147,7 +147,8 @@ func removeDraftsCopies(dir string) error {
 // bucketKeyName is the file in which operators put the key for buckets, often before they make the server.
 const bucketKeyName = "bucket-credentials"
 
-// mustBeEmpty allows what a file system has in its root, the client secret, the key for buckets or of a join that did not finish, and an empty folder of files.
+// mustBeEmpty allows lost+found, an empty folder of files, the key of a join that did not finish, and the secrets for the provider and
+// for buckets.
 func mustBeEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -21,13 +21,13 @@ import (
 
 // fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the store's works.
 type fileDisk struct {
-	telling sync.Mutex  // keeps FilesDisk.Away and the next FilesFound in order
-	away    atomic.Bool // the replica was told so. It changes under telling
-	jobs    atomic.Int64
+	telling sync.Mutex   // keeps FilesDisk.Away and the next FilesFound in order
+	away    atomic.Bool  // the replica was told so. It changes under telling
+	jobs    atomic.Int64 // that are running. A scan waits for their end
 
 	elsewhere atomic.Bool // the folder is a link or a mount point
 	doubted   atomic.Bool // a write may have failed, and none has been tried since
-	failing   atomic.Bool
+	failing   atomic.Bool // the last trial write has failed
 	low       atomic.Bool
 	free      atomic.Int64
 }
@@ -124,7 +124,7 @@ func (f *files) reserve(total int64) int64 {
 	return f.soft
 }
 
-// doubt has the disk tried, if an error may come from it.
+// doubt schedules a trial write, if an error may come from the disk.
 func (f *files) doubt(err error) {
 	if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) {
 		f.disk.doubted.Store(true)

@@ -15,7 +15,7 @@ import (
 
 // LookAsBot has the server's loop call look, unless it returns a code: that of chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE.
 // look must be quick, change nothing, and check the bot's rights itself. With current it sees all that was acknowledged before
-// the call. A token is refused only by such a state.
+// the call. It always waits for that state before it refuses a token, which may be new.
 func (g *Gateway) LookAsBot(ctx context.Context, conn *GatewayConn, hash chat.InviteHash, current bool, look func(*replica.Machine, chat.UID)) string {
 	s := g.server
 	try := func(state *chat.State) string {

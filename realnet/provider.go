@@ -49,7 +49,7 @@ const (
 	maxExchanges = 16  // at a time. The replica bounds refreshes itself, so sign-ins cannot delay a removal
 	maxSignIns   = 256 // further ones are refused as busy, and repeated
 
-	signInWithin  = 10 * time.Second // with the wait for a place
+	signInWithin  = 10 * time.Second // including the wait for one of maxExchanges
 	refreshWithin = 30 * time.Second // longer, because an answer that is lost may have the only valid token
 
 	providerLines = 20 // of each message in logfilter.Age: strangers decide how many sign-ins fail
@@ -142,7 +142,7 @@ func (w *providerWorkers) signIn(p chat.Provider, secrets wire.Secrets) chat.Pro
 	return chat.Proof{Claims: person.Claims}
 }
 
-// logRefusal says why the rules of admission refuse somebody. Apply does not learn what was wrong with an address. The loop calls it.
+// logRefusal logs why the rules of admission refuse somebody, because only the shell knows what was wrong with the claims. The loop calls it.
 func (w *providerWorkers) logRefusal(person openid.Person) {
 	m := w.server.machine
 	if m.Settings() == (chat.Settings{}) { // its rows were discarded just now

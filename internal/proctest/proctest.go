@@ -54,6 +54,8 @@ var findRoot = sync.OnceValues(func() (string, error) {
 	return dir, filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && d.Name() == ".git" {
 			return fs.SkipDir
+		} else if os.IsNotExist(err) { // another process has just removed it
+			return nil
 		}
 		return err
 	})

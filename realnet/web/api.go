@@ -15,7 +15,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -53,7 +52,7 @@ type botAPI struct {
 	h *handler
 	// ids are those of the cluster before any restore, so that configurations stay valid. Exports have those of the present one.
 	ids, exportIDs slackid.Cluster
-	// Each has room for one large request: with a good token in its header, and with none. So strangers do not hold up the first kind.
+	// Large requests are parsed one at a time. Those without a token in their header have their own queue, so strangers delay no bot that sends one.
 	parsing, parsingUnchecked chan struct{}
 }
 
@@ -120,11 +119,9 @@ func readCall(r *http.Request, method string, held *heldBytes) (body []byte, err
 	if apiMethods[method] == nil {
 		return nil, refusedAs("unknown_method", "Parley has only the core of Slack's Web API")
 	}
-	if r.ContentLength <= maxPayload {
-		body, err = io.ReadAll(io.TeeReader(io.LimitReader(r.Body, maxPayload+1), held))
-	}
+	body, fits, err := readBoundedBody(r, held)
 	switch {
-	case r.ContentLength > maxPayload || len(body) > maxPayload:
+	case !fits:
 		return nil, refusedAs("msg_too_long", fmt.Sprintf("a request has at most %d MiB", maxPayload>>20))
 	case err != nil:
 		return nil, refusedAs("request_timeout", fmt.Sprintf("the request has not arrived whole within %v", requestWithin))
@@ -151,7 +148,7 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 		return nil, refusedAs("not_authed", "send the header Authorization: Bearer TOKEN")
 	}
 	c.method, c.hash = method, trust.TokenHash(c.token)
-	if method != "chat.postMessage" { // which mostly needs no read: its entry decides it
+	if method != "chat.postMessage" { // a post usually needs no current state, because Apply checks it
 		if err := c.catchUp(); err != nil {
 			return nil, err
 		}

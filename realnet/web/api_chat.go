@@ -18,8 +18,8 @@ func (c *apiCall) callersKey() string {
 	return cmp.Or(strings.Trim(c.r.Header.Get("Idempotency-Key"), `"`), c.args["client_msg_id"])
 }
 
-// give has a command take effect once. refusal is why none could be made. A repeat succeeds all the same, because its first call may
-// be the reason: the reaction is there now, say.
+// give applies a command once for each key. If the caller has found a refusal, give returns that, unless a call with this key has
+// succeeded. That call may have caused the refusal: a repeated reactions.add finds its own reaction.
 func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Reply, error) {
 	post := replica.Post{Hash: c.hash}
 	if key == "" {

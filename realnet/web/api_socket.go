@@ -28,8 +28,8 @@ import (
 const (
 	botSocketPath = "/api/bot/socket"
 
-	openEnvelopes = 32          // that may wait for the program to acknowledge the first of them …
-	ackWithin     = time.Minute // … and for how long
+	openEnvelopes = 32          // how far a socket may run ahead of the oldest unacknowledged envelope
+	ackWithin     = time.Minute // the socket ends if that envelope waits longer
 )
 
 func (c *apiCall) openConnection() (object, error) {

@@ -30,7 +30,7 @@ func (t apiTicket) seal(key []byte) string {
 }
 
 func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool) {
-	sealed, _ := base64.RawURLEncoding.DecodeString(text) // a part does not open
+	sealed, _ := base64.RawURLEncoding.DecodeString(text) // Open refuses what is left of a bad text
 	plain, err := sealer(key).Open(nil, nil, sealed, nil)
 	ok = err == nil && json.Unmarshal(plain, &t) == nil && len(t.Hash) == len(chat.InviteHash{}) && now.Unix() <= t.Until
 	return t, ok
@@ -41,7 +41,7 @@ func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string
 	return c.baseURL() + path + "?ticket=" + t.seal(c.h.gateway.ClusterSecret(path))
 }
 
-// ticketOf answers a request that has no good ticket.
+// ticketOf returns the ticket of a request. If there is no valid one, it answers with 403.
 func (a *botAPI) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool) {
 	t, ok := openAPITicket(a.h.gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
 	if !ok {

@@ -73,20 +73,25 @@ func explainHook(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (h *handler) hook(w http.ResponseWriter, r *http.Request) {
-	if r.ContentLength > maxPayload {
-		tooLarge.write(w, r, false)
-		return
-	}
 	held := &heldBytes{conn: connOf(r)}
 	defer held.release()
-	switch data, err := io.ReadAll(io.TeeReader(io.LimitReader(r.Body, maxPayload+1), held)); {
-	case len(data) > maxPayload:
+	switch data, fits, err := readBoundedBody(r, held); {
+	case !fits:
 		tooLarge.write(w, r, false)
 	case err != nil:
 		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", requestWithin), 0).write(w, r, false)
 	default:
 		h.post(r, data).write(w, r, true)
 	}
+}
+
+// readBoundedBody reads the request of a webhook or a bot, if that fits into maxPayload.
+func readBoundedBody(r *http.Request, held *heldBytes) (body []byte, fits bool, err error) {
+	if r.ContentLength > maxPayload {
+		return nil, false, nil
+	}
+	body, err = io.ReadAll(io.TeeReader(io.LimitReader(r.Body, maxPayload+1), held))
+	return body, len(body) <= maxPayload, err
 }
 
 // post returns when the message is committed or refused, or after postWithin.

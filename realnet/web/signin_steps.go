@@ -4,7 +4,6 @@ package web
 // Strangers may ask too, because these routes store nothing and tell nothing about an account.
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -75,7 +74,7 @@ func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("want JSON with the name of an account")))
 		return
 	}
-	enrolment := onetime.New(cmp.Or(h.gateway.Hello().GetPolicy().GetTeamName(), "Parley"), asked.Name)
+	enrolment := onetime.New(h.gateway.Hello().GetPolicy().GetTeamName(), asked.Name)
 	select {
 	case h.drawing <- struct{}{}:
 	case <-r.Context().Done():

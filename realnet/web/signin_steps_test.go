@@ -44,15 +44,12 @@ func TestPagePaths(t *testing.T) {
 // A follower passes a proof on to the leader. A password alone gets no cookie, and no socket can open a device.
 func TestSecondFactorThroughAFollower(t *testing.T) {
 	t.Parallel()
-	c := start(t, Config{}, realnettest.Options{Size: 3})
+	c := start(t, Config{}, realnettest.Options{Size: 3}).Upgraded()
 	follower := (c.Leader() + 1) % 3
 	ada, other := visit(t, c, follower), visit(t, c, follower)
 	var drawn struct{ Seed string }
 	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", "/api/authenticator", `{"name":"ada"}`)), &drawn))
 	app := onetime.Enrolment{Seed: drawn.Seed, Recovery: onetime.NewRecovery()}
-	c.Until("the feature level", func() bool {
-		return strings.Contains(ada.want(http.StatusOK, "GET", "/api/session", ""), `"levelInForce":8`)
-	})
 	ada.want(http.StatusOK, "POST", "/api/session",
 		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`, app.Proof(onetime.Code(app.Seed, time.Now()))))
 	contains(t, ada.socket().call(`"dseq":2,"signIn":{},"way":"WAY_APPROVAL"`), "signing in is a request to /api/session")

@@ -30,7 +30,7 @@ func playSigns(t *testing.T, script string, seed int) (failure string) {
 	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		settings := realnettest.Settings()
 		settings.MultiLogin = true
-		c := start(t, Config{}, realnettest.Options{Settings: &settings, NoSearch: true})
+		c := start(t, Config{}, realnettest.Options{Settings: &settings, NoSearch: true}).Upgraded()
 		visitors := map[string]*visitor{"laptop": visit(t, c, 0).signUp("ada"), "bob": visit(t, c, 0).signUp("bob"), "phone": visit(t, c, 0)}
 		visit(t, c, 0).signUp("cy")
 		visitors["phone"].want(http.StatusOK, "POST", "/api/session", `{"login":{"name":"ada"},"password":"right"}`)

@@ -74,7 +74,7 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 	d.Upgraded()
 	ada := d.at(0, "chat.test").signUp("ada")
 	for server := range 2 {
-		check(t, os.WriteFile(filepath.Join(d.Dir(server), "sso-client-secret"), []byte(oidctest.ClientSecret), 0o600))
+		check(t, os.WriteFile(filepath.Join(d.Dir(server), openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
 	}
 	for _, cmd := range []chat.Command{chat.SetRole{Name: "ada", Admin: true},
 		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID, RefreshSec: 1, Epoch: 1,
