@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"time"
 
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -34,8 +35,9 @@ func startWebKit(_ testing.TB, path string) (func(testing.TB) profile, func()) {
 
 // webKitWindow is a session of classic WebDriver: https://www.w3.org/TR/webdriver2/.
 type webKitWindow struct {
-	t   testing.TB
-	url string
+	t       testing.TB
+	url     string
+	timeout time.Duration
 }
 
 func newWebKitWindow(t testing.TB, path string) webKitWindow {
@@ -51,15 +53,16 @@ func newWebKitWindow(t testing.TB, path string) webKitWindow {
 	driver.Env = append(os.Environ(), "HOME="+home, "DISPLAY=:"+display, "GDK_BACKEND=x11", "NO_AT_BRIDGE=1", "WEBKIT_DISABLE_COMPOSITING_MODE=1", "LC_ALL=C.UTF-8", zoneAtNoon())
 	startCommand(t, driver)
 
-	w := webKitWindow{t, "http://" + free.Addr().String()}
+	w := webKitWindow{t, "http://" + free.Addr().String(), *patience}
 	realnettest.Until(t, "WebKit's driver", func() bool { return w.call("GET", "/status", nil, nil) == nil })
 	var session struct{ SessionID string }
-	refuser := proxy.Listener.Addr().String()
+	// Not the capability "proxy": with that, WebKitGTK 2.50 reads uninitialized memory and may crash. The driver then never answers.
 	check(t, w.call("POST", "/session", object{"capabilities": object{"alwaysMatch": object{
-		"proxy": object{"proxyType": "manual", "httpProxy": refuser, "sslProxy": refuser, "noProxy": []string{"127.0.0.1", "localhost"}},
+		"webkitgtk:browserOptions": object{"args": []string{"--automation", "--proxy=" + proxy.URL, "--ignore-host=127.0.0.1", "--ignore-host=localhost"}},
 	}}}, &session))
 	w.url += "/session/" + session.SessionID
-	t.Cleanup(func() { _ = w.call("DELETE", "", nil, nil) }) // or the browser has ended already
+	closing := webKitWindow{t, w.url, 10 * time.Second} // the driver may not answer if the browser ends first
+	t.Cleanup(func() { _ = closing.call("DELETE", "", nil, nil) })
 	return w
 }
 
@@ -69,7 +72,7 @@ func (w webKitWindow) call(method, path string, params object, result any) error
 	if err != nil {
 		return err
 	}
-	response, err := (&http.Client{Timeout: *patience}).Do(request)
+	response, err := (&http.Client{Timeout: w.timeout}).Do(request)
 	if err != nil {
 		return err
 	}
