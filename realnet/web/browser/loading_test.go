@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
@@ -139,10 +140,11 @@ func (p *tab) runsVersion(version string) {
 	p.until("document.documentElement.dataset.version === $[0] && !document.getElementById('app').hidden", version)
 }
 
-// hasKept waits until a reload needs no server.
+// hasKept waits until a reload needs no server, and brings the version that the tab runs.
 func (p *tab) hasKept() {
 	p.t.Helper()
-	p.until(`(await navigator.serviceWorker.getRegistration()).active.state === 'activated' && await caches.match('/icon.svg', {ignoreVary: true})`)
+	p.until(`(await navigator.serviceWorker.getRegistration()).active.state === 'activated' && await caches.match('/icon.svg', {ignoreVary: true}) &&
+		(await (await caches.match('/', {ignoreVary: true})).text()).includes('data-version="' + Start.version)`)
 }
 
 // wakeUp makes a tab look for a new version now, as it does when the user comes back to it after an hour.
@@ -253,6 +255,46 @@ func TestReloadNeedsNoFiles(t *testing.T) {
 	c.stop()
 	ada.reloadAndWait()
 	ada.sees("#banner", "Trying again")
+}
+
+// A worker that the browser stops or replaces may drop a request. The page then starts from the kept files after all, without a server.
+// If a kept file is damaged, the page stops reloading and waits for the server.
+func TestKeptFileFailsToLoad(t *testing.T) {
+	tier.Nightly(t, "page")
+	f := startFileProxy(t, startCluster(t, 1))
+	f.answer(f.workerWith(`let drops = 1;
+		addEventListener('fetch', (e) => e.request.destination && e.request.url.endsWith('/main.js') && drops-- > 0 && e.respondWith(Response.error()));`))
+	p := openWith(t, f.url, quickRetries)
+	p.hasKept()
+	f.answer(badGateway)
+	p.reloadAndWait()
+	p.sees("#signin", "Create your account")
+
+	p.is(`!await (await caches.open('page')).put(document.querySelector('[src$="/main.js"]').src, new Response('damaged'))`)
+	devtools(p, network.ClearBrowserCache, "{}")
+	p.reloadAndWait()
+	p.sees("#loading", "error 502")
+	f.answer(f.server.ServeHTTP)
+	p.sees("#signin", "Create your account")
+	p.hasKept()
+}
+
+// The files are kept although the last one arrives after the time limit of the first has passed, as on a slow line.
+func TestPageIsKeptOnSlowLine(t *testing.T) {
+	tier.Nightly(t, "page")
+	f := startFileProxy(t, startCluster(t, 1))
+	var asked atomic.Int32
+	f.answer(func(w http.ResponseWriter, r *http.Request) {
+		if path.Base(r.URL.Path) == "picker.js" && asked.Add(1) == 1 {
+			hang(w, r)
+		} else {
+			f.server.ServeHTTP(w, r)
+		}
+	})
+	open(t, f.url).hasKept()
+	if n := f.asked.Load(); n != 1 {
+		t.Errorf("the page was kept at check %d, want the first", n)
+	}
 }
 
 // A tab keeps its version while a proxy answers with two. It takes the new one when nothing is open, with its draft, and does not go

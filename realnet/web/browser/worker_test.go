@@ -47,7 +47,7 @@ addEventListener('message', (event) => event.waitUntil((async ({ tap, fire, ...c
 	if (tap) dispatchEvent(Object.assign(new Event('notificationclick'), { notification: { ...notification, close }, waitUntil }));
 	if (fire) dispatchEvent(Object.assign(new Event('pushsubscriptionchange'), { ...fire, waitUntil }));
 	if (!desktop.hurry) await work;
-	event.ports[0].postMessage(desktop);
+	event.ports[0]?.postMessage(desktop);
 })(event.data)));
 `
 
@@ -252,6 +252,22 @@ func TestWorkerIsKeptUpToDate(t *testing.T) {
 	if !value[bool](p.tab, "Boolean(await navigator.serviceWorker.getRegistration())") {
 		t.Error("the worker is gone, and its subscription with it")
 	}
+}
+
+// A tab that is about to reload leaves its worker in place, even if it fetches the new one as the page of 0.3 does. The new page changes it.
+func TestWorkerChangesAfterTheReload(t *testing.T) {
+	tier.Nightly(t, "page")
+	f := startFileProxy(t, startCluster(t, 1))
+	p := open(t, f.url)
+	p.hasKept()
+	f.answer(f.workerWith(desktop))
+	p.is("await (await navigator.serviceWorker.ready).update()")
+	p.until("(await navigator.serviceWorker.ready).waiting")
+	p.stopWorkers()
+	p.is("(await fetch('/icon.svg')).ok && (await navigator.serviceWorker.ready).waiting")
+	p.reloadAndWait()
+	p.hasNewestWorker()
+	p.is(askWorker("{}"))
 }
 
 // covered lists the texts and controls that reach into the insets $, which are top, right, bottom and left.

@@ -15,6 +15,7 @@ var Start = (() => {
   const STALL_MS = 4000; // without any file arriving. The page then says so, and after as long again it begins anew.
   const DOWNLOAD_MS = 15000;
   const QUICK_RELOADS = 4; // in a row, of one version. The next waits for a minute, and each further one twice as long.
+  const KEPT_RELOADS = 2; // so many of those use the kept files, and ask no server
   const EARLY_MS = 5000; // a page that takes longer to start asks anew
   const CACHE = 'page'; // worker.js reads it
 
@@ -73,8 +74,18 @@ var Start = (() => {
     }).catch(() => `This browser blocks IndexedDB. Parley keeps your messages there until they are sent. ${allow}`);
   }
 
-  /** @param {string} url @param {RequestInit} [options] */
-  const get = (url, options) => fetch(url, Object.assign({ signal: AbortSignal.timeout(DOWNLOAD_MS) }, options));
+  /**
+   * get returns when the body has arrived. Its time limit ends then, or it would destroy a response that waits to be kept.
+   * @param {string} url @param {RequestInit} options
+   */
+  async function get(url, options, withinMs = DOWNLOAD_MS) {
+    const stop = new AbortController();
+    const late = setTimeout(() => stop.abort(), withinMs);
+    const response = await fetch(url, Object.assign({ signal: stop.signal }, options));
+    if (!options.integrity) await response.clone().text(); // with a hash, fetch has waited for it
+    clearTimeout(late);
+    return response;
+  }
 
   /**
    * fetchPage asks the server for index.html. A proxy's redirect to its own sign-in counts as a page.
@@ -84,7 +95,7 @@ var Start = (() => {
     const silent = () => Promise.reject(new Error('The server does not answer.'));
     const response = await get('/', { cache: 'no-cache', redirect: 'manual' }).catch(silent);
     if (response.status > 403) throw new Error(`The server answers with error ${response.status}.`);
-    const html = await response.clone().text().catch(silent);
+    const html = await response.clone().text();
     const [, version = ''] = html.match(/<html [^>]*data-version="(\w+)"/) || [];
     if (response.ok && (version || !html.includes('<body')) && !html.trim().endsWith('</html>')) {
       await get('/', { cache: 'reload' }).catch(silent); // replaces what the browser has cached
@@ -104,8 +115,8 @@ var Start = (() => {
   async function download({ url, integrity }, fresh) {
     const until = phase === 'running' ? performance.now() + DOWNLOAD_MS : 0;
     for (let tries = 0; tries < 4 || (tries < 32 && performance.now() < until); tries++) {
-      const signal = AbortSignal.timeout(DOWNLOAD_MS * Math.min(tries + 1, 4)); // a slow line needs longer for shared.js
-      const response = await get(url, { integrity, signal, cache: fresh || tries ? 'reload' : 'force-cache' }).catch(() => null);
+      const withinMs = DOWNLOAD_MS * Math.min(tries + 1, 4); // a slow line needs longer for shared.js
+      const response = await get(url, { integrity, cache: fresh || tries ? 'reload' : 'force-cache' }, withinMs).catch(() => null);
       const type = url.endsWith('.css') ? 'css' : 'script';
       if (response && response.ok && `${response.headers.get('Content-Type')}`.includes(type)) return response;
     }
@@ -126,12 +137,21 @@ var Start = (() => {
     after(Math.min(500 * 2 ** attempts++, 8000), retry);
   }
 
+  function reload() {
+    window.name = `${version} reloads ${reloads + 1}`;
+    location.reload();
+  }
+
+  // isKept says whether the worker would answer a reload.
+  const isKept = () => navigator.serviceWorker && navigator.serviceWorker.controller && caches.match('/', { cacheName: CACHE, ignoreVary: true }).catch(() => null);
+
   // retry reloads only when that will help: a browser's own error page would not try again.
   async function retry() {
     try {
       window.stop(); // Firefox holds back other requests while a style sheet hangs
       const problem = await storageProblem();
       if (problem) throw new Error(problem);
+      if (reloads < KEPT_RELOADS && await isKept()) return reload(); // a browser that stops or replaces the worker may drop its requests
       const page = await fetchPage();
       await Promise.all(page.files.filter((file) => !file.onDemand && !arrived.has(file.url)).map((file) => download(file, true).then(() => arrived.add(file.url))));
       if (page.version === version && reloads >= QUICK_RELOADS && performance.now() < 60000 * 2 ** (reloads - QUICK_RELOADS)) {
@@ -139,8 +159,7 @@ var Start = (() => {
         return after(60000, retry);
       }
       if (window.caches) await caches.delete(CACHE).catch(() => {}); // the kept files may be the cause
-      window.name = `${version} reloads ${reloads + 1}`;
-      location.reload();
+      reload();
     } catch (error) {
       tryAgain(/** @type {Error} */ (error).message);
     }

@@ -145,7 +145,8 @@ async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
 /** @type {Promise<unknown>} pushes are shown one after another, in the order of their arrival */
 let showing = Promise.resolve();
 
-worker.addEventListener('install', () => worker.skipWaiting());
+// A new worker waits until a tab that is not about to reload asks for it. If Chromium changes workers during a load, requests fail or hang.
+worker.addEventListener('message', ({ data }) => data?.takeOver && worker.skipWaiting());
 
 // The tab of the first visit needs the kept files too: it loads some on demand, and the browser's HTTP cache may have dropped them.
 worker.addEventListener('activate', (event) => event.waitUntil(worker.clients.claim()));

@@ -42,10 +42,15 @@ const earlierVersions = () => ['', ...localStorage.getItem('earlier versions')?.
 /** @param {Response | undefined} index */
 const versionOf = async (index) => (await index?.text())?.match(/data-version="(\w+)"/)?.[1];
 
-// keepWorker also replaces a worker of another version. A browser looks for one only when a page loads, and may then reach an old server.
-async function keepWorker() {
+/**
+ * keepWorker also replaces a worker of another version. A browser looks for one only when a page loads, and may then reach an old server.
+ * @param {Promise<unknown>} downloads end first. A request that meets the change of workers makes Chromium put it off, perhaps into the next load
+ */
+async function keepWorker(downloads) {
   const registration = await workers?.register(policy.createScriptURL(WORKER));
-  if (registration?.active) await registration.update();
+  if (!registration?.active) return;
+  await Promise.allSettled([registration.update(), downloads]);
+  (registration.installing ?? registration.waiting)?.postMessage({ takeOver: true });
 }
 
 /**
@@ -53,7 +58,6 @@ async function keepWorker() {
  * @param {Page} page @param {boolean} replace also if another version is kept
  */
 async function keep(page, replace) {
-  keepWorker().catch((error) => console.warn('Without a service worker, a reload needs this server.', error));
   const cache = workers && await caches.open(Start.CACHE).catch(() => null);
   if (!cache) return;
   const before = await versionOf(await cache.match('/', { ignoreVary: true }));
@@ -96,7 +100,10 @@ async function check(opened) {
   }
   if (!page || page.version === Start.version || versions.size > 1) {
     other = null;
-    if (page && page.version === Start.version) await keep(page, opened && fromServer);
+    if (!page || page.version !== Start.version) return false;
+    const keeping = keep(page, opened && fromServer);
+    keepWorker(keeping).catch((error) => console.warn('Without a service worker, a reload needs this server.', error));
+    await keeping;
     return false;
   }
   if (other?.version !== page.version) other = { version: page.version, since: opened ? -Infinity : performance.now() };
