@@ -154,6 +154,8 @@ func (o *operation) adminDeed() string {
 		return "makes an invite for guests"
 	case AdminMakeGuest:
 		return "makes " + o.userName() + " a guest"
+	case AdminLink:
+		return "links its account to the provider"
 	case AdminOther:
 		return "gives the command " + quoted(o.text())
 	case AdminProfile:

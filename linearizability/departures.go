@@ -19,7 +19,8 @@ const (
 // chose says that the Body of an OpAdmin has a word.
 func (o *operation) chose(word string) bool { return slices.Contains(strings.Fields(o.choices), word) }
 
-// hasOwner leaves out suspended owners, as servers do from level 8 on. Below it they refuse administrators as they do anybody.
+// hasOwner leaves out suspended owners, as servers do from level 8 on. Below that level an administrator is refused
+// like any member, which the judge accepts too.
 func (r *room) hasOwner(s *state) bool {
 	return slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner && !s.accounts[m.account].suspended })
 }

@@ -35,3 +35,12 @@ func TestRoomTakenOverAfterUnrecordedSuspension(t *testing.T) {
 	judgeBothWays(t, takenOver+"d1 passwd = @19", Illegal, "")
 	judgeBothWays(t, "phase whole;"+takenOver, Illegal, "")
 }
+
+// The short history that explains a failure keeps the choices of a departure. Without them it would be legal.
+func TestCoreKeepsTheChoicesOfADeparture(t *testing.T) {
+	r := checkFile(t, withoutPositions(never0), annAndBob+"phase whole;"+bothInRoom+
+		"operator admin offboard ann uid=11 body=archive-rooms = @19; d2 room send #ops body=x = 13#4 @20")
+	if r.Core == nil || r.Core.History == nil || Check(r.Core.History, Options{}).Verdict != Illegal {
+		t.Errorf("the core does not fail alone: %v", r)
+	}
+}

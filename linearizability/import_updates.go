@@ -25,7 +25,7 @@ func (sp *spec) updateImport(s *state, st *step) string {
 	if msg.author == nobody && st.uid != 0 || st.seq != r.last.count()+1 {
 		return "E_BAD_IMPORT"
 	}
-	for _, m := range r.members { // who has read all has read this one too
+	for _, m := range r.members { // a member without unread messages gets none by this one
 		x := roomStep{room: r, me: m}
 		if _, unread := x.keptMark(); !m.counted && unread == 0 || m.mark+x.allOwn() == r.last.count() {
 			m.mark, m.marked, m.counted = st.seq, 0, false
@@ -59,7 +59,7 @@ func (sp *spec) updated(s *state, st *step) (r room, people [2]int32, found bool
 	return r, people, r.last != nil
 }
 
-// lateMessages are the places of those that updates have brought.
+// lateMessages has the places of the messages that later exports have added.
 type lateMessages struct {
 	inRoom map[roomPlace]bool
 	direct map[convID]map[uint64]bool

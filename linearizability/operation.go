@@ -94,7 +94,7 @@ func (o *operation) event() Event {
 		e.Name, e.To = "", e.Name
 	}
 	if o.op == opAdmin {
-		e.Body, e.To, e.Room, e.Seq, e.Names, e.Edited = "", e.Body, o.roomID, o.seq, o.members, o.edited
+		e.Body, e.To, e.Room, e.Seq, e.Names, e.Edited = o.choices, e.Body, o.roomID, o.seq, o.members, o.edited
 	}
 	if o.op == opLogin {
 		e.Body, e.To = "", e.Body

@@ -66,7 +66,7 @@ type deviceUse struct {
 	endedByName bool   // an AdminEndDevice names it, which explains a refusal
 }
 
-// deviceUses gives them by the device's name, or nil if no takeover needs them.
+// deviceUses returns the use of each device by its name, or nil if no takeover needs that.
 func (r *record) deviceUses() map[string]deviceUse {
 	if !r.mayBe(LoginMulti) || !slices.ContainsFunc(r.ops, (*operation).mayReplace) {
 		return nil

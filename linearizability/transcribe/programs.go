@@ -59,13 +59,13 @@ func program(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Notice, lin.AdminImportNotice, lin.AdminImportMessage), Room: uint64(c.Conversation),
 			Seq: c.Seq, UID: uint64(c.Author), Body: c.Body, Root: c.Root, Both: c.Placement == chat.InBoth, Edited: c.Edited}
 	case chat.UpdateImport:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: "update-import"}
+		return other("update-import")
 	case chat.NoteImport:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: "note-import"}
+		return other("note-import")
 	case chat.AdjustImport:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: "adjust-import"}
+		return other("adjust-import")
 	case chat.RematchImport:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: "rematch-import"}
+		return other("rematch-import")
 	case chat.FinishImport:
 		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Archived, lin.AdminImportArchived, lin.AdminImportFinish), Room: uint64(c.Conversation), To: c.Name}
 		for _, uid := range c.Members {

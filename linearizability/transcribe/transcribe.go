@@ -47,7 +47,7 @@ func Command(cmd chat.Command) lin.Event {
 		}
 		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)}) // an unknown option is refused alike
 	case chat.SetChoice:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: "set-choice"}
+		return other("set-choice")
 	case chat.React:
 		return in(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnreact, lin.RoomReact), Seq: c.Seq, Body: c.Emoji})
 	case chat.Pin:
@@ -123,9 +123,11 @@ func administration(cmd chat.Command) lin.Event {
 	return signIn(cmd)
 }
 
+// other is a command that the judge knows only by its name.
+func other(name string) lin.Event { return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name} }
+
 // signIn leaves out all codes and hashes.
 func signIn(cmd chat.Command) lin.Event {
-	other := func(name string) lin.Event { return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name} }
 	switch c := cmd.(type) {
 	case chat.LinkProvider:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminLink}
