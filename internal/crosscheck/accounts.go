@@ -27,10 +27,17 @@ func (c *call) signsUp() bool {
 func findAccounts(calls []*call) *accounts {
 	a := &accounts{uids: map[string]uint64{}, devices: map[string][]string{}, names: map[uint64]string{}, made: map[uint64]bool{},
 		signUps: map[string][]*call{}}
+	var nameless []*call // a terminal that waits for an approval may give no name
 	for _, c := range calls {
-		if !c.refused() {
+		if c.Op == lin.OpLogin && c.ok() && c.Name == "" {
+			nameless = append(nameless, c)
+		} else if !c.refused() {
 			a.learn(c)
 		}
+	}
+	for _, c := range nameless {
+		c.Name = a.names[c.answer.UID]
+		a.learn(c)
 	}
 	return a
 }
@@ -66,7 +73,9 @@ func lower(name string) string {
 // sort gives a call to the partition of the name that it is about.
 func (a *accounts) sort(c *call, all *partitions) {
 	add := func(name string, k kind, uid uint64, optional bool) {
-		all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: uid}, optional)
+		if name != "" {
+			all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: uid}, optional)
+		}
 	}
 	switch {
 	case c.signsUp() && c.answer.Code == "E_NAME_TAKEN":

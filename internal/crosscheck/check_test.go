@@ -21,6 +21,7 @@ func TestRules(t *testing.T) {
 		{"deleting frees a name", "ann delete =; cat signup ann", " = 3", " ! E_NAME_TAKEN"},
 		{"one of two gets a name", "x signup cat; y signup cat = 3; x", " ! E_NAME_TAKEN", " = 4"},
 		{"a login finds the account", "x login ann", " = 1", " ! E_NO_SUCH_USER"},
+		{"a login without a name is to the account of its answer", "ann delete =; x login", " = 2", " = 1"},
 		{"a deleted account stays away", "ann delete =; x signup ann = 3; y login ann", " = 3", " = 1"},
 		{"erasing frees a name", "bob erase ann 1 =; x signup ann", " = 3", " ! E_NAME_TAKEN"},
 		{"erasing spares a namesake", "ann delete =; x signup ann = 3; bob erase ann 1 =; y login ann", " = 3", " ! E_NO_SUCH_USER"},
