@@ -49,9 +49,9 @@ type Account struct {
 	program         *Program         // nil: it is a person's
 	unclaimed       past[bool]       // it was imported, and has no password
 
-	noPassword past[bool] // somebody holds it all the same
+	noPassword past[bool] // it is claimed, and has no password
 	link       past[link]
-	address    string                           // that may claim it
+	address    string                           // a company sign-in with this address claims it
 	factors    past[*Factors]                   // nil: it has none
 	grants     [chat.BySinglePassword + 1]grant // by way
 }

@@ -1,11 +1,15 @@
 package chatmodel
 
 import (
+	"cmp"
+
 	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
 	"parley/sim/internal/coverage"
 )
 
-// Commands that a bot gives with its token alone. No world uses one key both for a command and for a plain post.
+// The commands and reads of a bot that has only its token. No world uses one key both for a command and for a plain post.
 
 // TokenOf returns the hash of an account's token, or zero.
 func (m *Model) TokenOf(a *Account) chat.InviteHash {
@@ -24,7 +28,7 @@ func Carried(c chat.Post) chat.Command {
 // Commanded returns the entry in which the command with a key took effect, or 0.
 func (p *Program) Commanded(key chat.PostKey) uint64 { return p.commands[key] }
 
-// RepeatedResult is that of a command whose key has taken effect before.
+// RepeatedResult returns the result of a command whose key has taken effect before.
 func (m *Model) RepeatedResult(p *Program, key chat.PostKey) chat.Result {
 	first := m.entry(p.commands[key]).result
 	return m.PostResult(&Message{Message: chat.Message{Author: p.Account.UID, Conversation: first.Conversation, Seq: max(first.Seq, 1)}})
@@ -67,4 +71,27 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 	p.lastDate.set(m.at.Index, c.Date)
 	m.observer.Met(coverage.BotCommanded)
 	return r
+}
+
+// answerToToken demands that a token reads exactly what a device of its bot would. No world asks for files with a token.
+func (s *Server) answerToToken(c Call, r *replica.Reply) {
+	m, pos, token := s.model, uint64(r.Pos.Index), chat.InviteHash(c.Token)
+	want := chat.Code(session.NoSession)
+	switch c.Query.(type) {
+	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople:
+		switch p := m.Holder(token, pos); {
+		case p == nil || p.Room != nil:
+			want = chat.NoSuchHook
+		case p.Account.suspended.at(pos):
+			want = chat.Suspended
+		default:
+			m.observer.Met(coverage.BotRead)
+			s.answer(&Device{Account: p.Account, token: token}, c, r)
+			s.showsFilesIn(r)
+			return
+		}
+	}
+	if r.Code != string(want) {
+		m.broken(ofAnswers, s.name+" does not refuse a token as it must", "query", m.queryText(nil, c.Query, pos), "got", cmp.Or(r.Code, "an answer"), "expected", string(want))
+	}
 }

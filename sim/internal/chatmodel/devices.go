@@ -35,6 +35,8 @@ type Device struct {
 	signedIn int64
 
 	subscription past[*Subscription]
+
+	token chat.InviteHash // if not zero, this is no real device, and stands for a bot that reads with that token
 }
 
 // login is what the last login has made of a device.
@@ -56,7 +58,12 @@ func (m *Model) Device(id chat.DeviceID) *Device {
 }
 
 // MayRead says that the device is open and not fenced at a position. It may be nil.
-func (d *Device) MayRead(pos uint64) bool { return d != nil && d.has(pos) && !d.fenced.at(pos) }
+func (d *Device) MayRead(pos uint64) bool {
+	if d != nil && d.token != (chat.InviteHash{}) {
+		return d.Account.program.token.at(pos) == d.token && !d.Account.suspended.at(pos)
+	}
+	return d != nil && d.has(pos) && !d.fenced.at(pos)
+}
 
 // cursorOf is how far a device has acknowledged. Under the policy exclusive all devices have the account's cursor.
 func (m *Model) cursorOf(d *Device, pos uint64) uint64 {

@@ -11,7 +11,7 @@ import (
 
 // Second factors, by core/chat/rules/factors.md. Workloads draw only seeds and passkeys that are valid and new.
 
-// Factors are those of one account.
+// Factors holds the second factors of one account.
 type Factors struct {
 	App      Factor // zero: it has none
 	Passkeys []Factor
@@ -32,7 +32,7 @@ type Factor struct {
 	added, used int64
 }
 
-// RecoveryCodes splits those of an enrolment.
+// RecoveryCodes splits the recovery codes of an enrolment, which has them in one string.
 func RecoveryCodes(all string) (list []string) {
 	for ; all != ""; all = all[32:] {
 		list = append(list, all[:32])
@@ -46,7 +46,7 @@ func isFactor(way chat.Way) bool {
 
 func (a *Account) hasFactors(pos uint64) bool { return a.factors.at(pos) != nil }
 
-// Factors returns a copy of the account's.
+// Factors returns a copy of the account's second factors.
 func (a *Account) Factors() Factors { return a.factorsAt(Now) }
 
 func (a *Account) factorsAt(pos uint64) (f Factors) {
@@ -67,7 +67,7 @@ func (m *Model) needsFactor(a *Account, pos uint64) bool {
 	return m.settings.texts["second-factor"].at(pos) == "required" && m.refuseFactors(a, pos) == chat.OK && !m.mustLink(a, pos)
 }
 
-// refuseFactors says why an account can have none.
+// refuseFactors says why an account can have no second factor.
 func (m *Model) refuseFactors(a *Account, pos uint64) chat.Code {
 	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsProgram(), chat.IsBot), when(m.isLinked(a, pos), chat.CompanySignIn))
 }
@@ -97,7 +97,7 @@ func (m *Model) refuseFactor(a *Account, p chat.Proof) chat.Result {
 	return m.refuseCode(a, p)
 }
 
-// refuseCode counts a wrong one.
+// refuseCode checks the code of an app, and counts a wrong one towards the lock.
 func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 	const second = int64(time.Second)
 	switch f := a.Factors(); {

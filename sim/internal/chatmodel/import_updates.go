@@ -3,6 +3,7 @@ package chatmodel
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/sim/internal/coverage"
@@ -11,7 +12,7 @@ import (
 // Updates of finished imports, by core/chat/rules/imports.md. The model never reads a step's basis: it knows the message. So it notices
 // when core takes an outdated one for the truth.
 
-// update is one that an entry has opened.
+// update is the import of a later export, from the entry that opens it to the one that ends or outdates it.
 type update struct {
 	span
 	steps []uint64 // their positions
@@ -25,7 +26,7 @@ type continuation struct {
 
 func (v *Conversation) privateAt(pos uint64) bool { return v.Private && pos >= v.madePrivate }
 
-// ImportedMessages lists them by their ordinals.
+// ImportedMessages lists the imported messages in the order of their import. An ordinal is a place in this list, from 1.
 func (v *Conversation) ImportedMessages() []*Message {
 	return slices.Concat(v.Messages[:len(v.marks)], v.late)
 }
@@ -57,7 +58,7 @@ func (m *Model) openUpdate() *update {
 	return cmp.Or(first(m.updates, func(u *update) bool { return u.until == 0 }), &update{})
 }
 
-// Update names the one that is open, or is 0, and says how many steps it has had.
+// Update returns the entry that began the open update, or 0, and how many steps that update has had.
 func (m *Model) Update() (since, steps uint64) {
 	return m.openUpdate().since, uint64(len(m.openUpdate().steps))
 }
@@ -71,7 +72,7 @@ func (m *Model) HasApplied(c *chat.ImportMessage, pos uint64) bool {
 	return u != nil && c.Late.Step-1 < uint64(len(u.steps)) && u.steps[c.Late.Step-1] <= pos
 }
 
-// outdateUpdate follows a change of a message, or with nil of the whole conversation.
+// outdateUpdate ends the open update if its importer may have read a message that changes. nil stands for the whole conversation.
 func (m *Model) outdateUpdate(v *Conversation, msg *Message) {
 	if u := m.openUpdate(); v.Source != "" && uint64(v.ID) < u.since && (msg == nil || slices.Contains(v.ImportedMessages(), msg)) {
 		u.until = m.at.Index
@@ -224,7 +225,8 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 		deed, r = m.rename(v, c.Text)
 	}
 	if deed != "" {
-		m.want.action, v.configured, r.Conversation = deed[:4], m.at.Index, v.ID
+		verb, _, _ := strings.Cut(deed, " ") // the record of actions goes on in other words than a notice
+		m.want.action, v.configured, r.Conversation = verb+" ", m.at.Index, v.ID
 		for _, member := range v.Members {
 			m.countChanged(member.Account, v.ID)
 		}

@@ -166,9 +166,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	d := m.Device(e.Device)
 	_, login := e.Command.(chat.Login)
-	if _, signIn := e.Command.(chat.SignIn); signIn {
-		login = true
-	}
+	_, signIn := e.Command.(chat.SignIn)
+	login = login || signIn
 	_, logout := e.Command.(chat.Logout)
 	_, unsubscribe := e.Command.(chat.Unsubscribe)
 	if d != nil {

@@ -20,7 +20,7 @@ type link struct {
 	token            uint64 // the entry that brought or last checked its refresh token; 0: it has none
 }
 
-// Provider is the present one, or zero.
+// Provider returns the company's provider, or zero if none is set.
 func (m *Model) Provider() chat.Provider { return m.provider }
 
 func (m *Model) isLinked(a *Account, pos uint64) bool {
@@ -40,7 +40,7 @@ func (m *Model) Subject(a *Account) string {
 	return a.link.now().subject
 }
 
-// HasRefreshToken says that the leader has one to check the account with.
+// HasRefreshToken says that the leader has a refresh token with which it can ask the provider about the account.
 func (a *Account) HasRefreshToken() bool { return a.link.now().token != 0 && a.Lives() }
 
 func (m *Model) linkedTo(subject string) *Account {
@@ -93,17 +93,19 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	return chat.OK
 }
 
-// refuseRequirement is for the setting company-sign-in.
+// refuseRequirement says why the setting company-sign-in cannot become required. An administrator must be linked first.
 func (m *Model) refuseRequirement() chat.Code {
 	tried := first(m.accounts, func(a *Account) bool { return a.isWarned() && m.isLinked(a, Now) && !a.link.now().removed })
 	return when(m.Setting("company-sign-in") != "required", cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
 }
 
+// matches says that a rule of the provider admits the claims.
 func (m *Model) matches(c chat.Claims) bool {
 	p := &m.provider
 	return p.Everybody || slices.Contains(p.Domains, c.Domain) || count(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) }) > 0
 }
 
+// passes says that the claims match, or that the provider has no rules.
 func (m *Model) passes(c chat.Claims) bool {
 	return m.matches(c) || len(m.provider.Domains)+len(m.provider.Groups) == 0
 }

@@ -29,11 +29,13 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	case r.Class != session.Applied && r.Class != session.Rejected:
 	case c.Command != nil:
 		s.result(c, r)
+	case c.Bot:
+		s.answerToToken(c, r)
 	case s.answersAboutFile(c, r):
 	case asks[replica.PreviewForOperator](c):
 		s.previewed(nil, c.Query.(replica.PreviewForOperator).PreviewErasure, c, r)
 	case c.Device != session.DeviceID{}:
-		s.answer(c, r)
+		s.answer(s.model.devices[chat.DeviceID(c.Device)], c, r)
 		s.showsFilesIn(r)
 	}
 }
@@ -90,9 +92,8 @@ func (m *Model) respelled(call Call, pos uint64) string {
 }
 
 // answer demands exactly what the device may see at the position that the reply names.
-func (s *Server) answer(c Call, r *replica.Reply) {
+func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	m, pos := s.model, uint64(r.Pos.Index)
-	d := m.devices[chat.DeviceID(c.Device)]
 	wrong := func(rule, got, want string) {
 		m.broken(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
 	}

@@ -135,7 +135,7 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	return chat.Result{}
 }
 
-// Setting is the present value of one.
+// Setting returns the present value of a setting.
 func (m *Model) Setting(name string) string { return m.settings.texts[name].now() }
 
 // show notes the value that a setting has from an entry on.

@@ -49,7 +49,7 @@ func (a *Account) endGrants() {
 
 func (m *Model) hasGrant(a *Account, way chat.Way) bool { return m.at.Time < a.grants[way].expires }
 
-// WasGuest says that the account was one after an entry, or until that has deleted it.
+// WasGuest says that the account was a guest after an entry. If that entry deleted the account, it looks just before.
 func (a *Account) WasGuest(pos uint64) bool { return a.guest.at(pos - when(a.until == pos, uint64(1))) }
 
 // HadReset says that the account had a reset link with this code at a position.
@@ -126,7 +126,7 @@ func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
 	return when(a.hasFactors(Now) && !isFactor(way), chat.CodeNeeded)
 }
 
-// refuseWay also asks for what the settings require.
+// refuseWay is tooWeak, and also refuses a way that the settings do not allow.
 func (m *Model) refuseWay(a *Account, way chat.Way) chat.Code {
 	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded), when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
 	return cmp.Or(m.tooWeak(a, way), when(way != chat.ByRescue, required))
@@ -142,7 +142,7 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 	return refusal(when(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.grants[p.Way].entry != p.Version), chat.Retry))
 }
 
-// behind is the proof by which an entry is judged. For a grant that is the one of its maker.
+// behind returns the proof by which an entry is judged. A grant counts as the proof of the device that made it.
 func (m *Model) behind(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof
@@ -224,6 +224,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	return r
 }
 
+// grantor finds the account that has a valid grant with this secret, or nil. An empty name fits any account.
 func (m *Model) grantor(name string, way chat.Way, hash chat.InviteHash) *Account {
 	return first(m.accounts, func(a *Account) bool {
 		return a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash && (name == "" || lower(name) == a.key)
@@ -255,7 +256,7 @@ func (m *Model) refuseUnproved(d *Device) chat.Code {
 	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.isFresh(d), chat.ProofNeeded))
 }
 
-// endProofs leaves at most one device fresh, which may be nil.
+// endProofs ends the fresh proofs of all devices but one, which may be nil.
 func (a *Account) endProofs(but *Device) {
 	for _, d := range a.Devices {
 		d.proof.freshUntil = when(d == but, d.proof.freshUntil)

@@ -19,7 +19,7 @@ func period(text string) int64 {
 
 func (m *Model) limitsAges() bool { return m.settings.sessionMax != 0 || m.Provider().Issuer != "" }
 
-// seenEvery is how exact a device's last use is.
+// seenEvery is how often a device's last use is noted.
 func (m *Model) seenEvery() int64 { return min(hour, cmp.Or(m.settings.sessionIdle/4, hour)) }
 
 func (m *Model) openDevices(yield func(*Device) bool) {
@@ -41,7 +41,7 @@ func (m *Model) beginAges() {
 	}
 }
 
-// restartAges is for the accounts that get a shorter limit which nobody has chosen.
+// restartAges counts the ages of some accounts' devices from now, so that a shorter default limit does not end them at once.
 func (m *Model) restartAges(of func(*Account) bool) {
 	for d := range m.openDevices {
 		if of(d.Account) {

@@ -4,7 +4,7 @@ import "parley/core/chat"
 
 // What workloads ask, to choose a way in that should work.
 
-// Ways lists those by which an account can prove itself, the most usual first. The account may be nil.
+// Ways lists the ways by which an account can prove itself, the most usual first. The account may be nil.
 func (m *Model) Ways(a *Account) []chat.Way {
 	if m.Subject(a) != "" {
 		return []chat.Way{chat.ByProvider}
@@ -41,7 +41,7 @@ func (m *Model) NeedsNoPassword(c chat.SignIn) bool {
 	return m.UsualWay(a, c, false) != chat.ByPassword && !m.hasGrant(a, chat.BySinglePassword)
 }
 
-// UsualWay is the one that a command should take. If none can work, it is one that the log refuses: a client that is refused before
+// UsualWay returns the way that a command should take. If none can work, it is one that the log refuses: a client that is refused before
 // the log would try for ever. With recovers it prefers a recovery code.
 func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 	if a == nil {

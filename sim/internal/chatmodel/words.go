@@ -121,7 +121,9 @@ func (m *Model) sinceText(e *chat.Event, pos uint64) string {
 
 func (m *Model) queryText(d *Device, q replica.Query, pos uint64) string {
 	text := fmt.Sprintf("%s%+v at entry %d", strings.TrimPrefix(fmt.Sprintf("%T", q), "replica."), q, pos)
-	if d != nil {
+	if d != nil && d.token != (chat.InviteHash{}) {
+		text += ", with the token of " + m.accountText(d.Account.UID)
+	} else if d != nil {
 		text += ", from " + m.deviceText(d.ID)
 	}
 	return text

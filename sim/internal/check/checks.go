@@ -56,8 +56,8 @@ type Checks struct {
 	erasure     erasureCheck
 	signIn      *signInCheck
 	workspaces  []*chatmodel.Workspace      // that importers have been given. They outlast a restore
-	posts       []replica.Post              // that servers have been given. So do these
-	shown       map[shownWith]*proofs.Proof // and these
+	posts       []replica.Post              // that servers have been given, also before a restore
+	shown       map[shownWith]*proofs.Proof // that people have shown, also before a restore
 	rewinding   bool                        // entries are committed anew after a restore or a rollback, and the disks are not those of that time
 	contact     [plan.MaxMachines + 1]contact
 	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not

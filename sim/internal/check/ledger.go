@@ -182,7 +182,7 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 // Replacement is a takeover at the limit of devices.
 type Replacement struct{ New, Old session.DeviceID }
 
-// TakeReplacements returns those since the last call. No answer names the old device, so only the log can tell the judge.
+// TakeReplacements returns the replacements since the last call. No answer names the old device, so only the log can tell the judge.
 func (l *Ledger) TakeReplacements() (list []Replacement) {
 	list, l.replaced = l.replaced, nil
 	return list

@@ -228,7 +228,7 @@ func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
 	}
 }
 
-// suffices demands a strength for an account. What the settings require does not count for the commands by which it complies.
+// suffices demands a strength for an account. bySettings is false for the commands that add what the settings require, such as a first factor.
 func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
 	m, c, needs := s.k.Ledger.Model, s.of(uid), has
 	switch a := cmp.Or(m.Account(uid), &chatmodel.Account{}); {

@@ -30,6 +30,7 @@ const (
 	HookPosted       plan.Mark = "post of a webhook stored"
 	BotPosted        plan.Mark = "post of a bot stored"
 	BotCommanded     plan.Mark = "command of a bot without a device"
+	BotRead          plan.Mark = "read of a bot without a device"
 	PostRefusedInLog plan.Mark = "post refused by its entry"
 
 	RoomHandedOver      plan.Mark = "room handed over at a departure"
@@ -40,6 +41,6 @@ const (
 var programMarks = []plan.Mark{
 	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported, RoomImported, GroupImported,
 	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated, HookRevoked, HookListed,
-	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, BotCommanded, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
+	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, BotCommanded, BotRead, PostRefusedInLog, RoomHandedOver, HookHandedOver, LeaversTokenRevoked,
 	LateImported, ImportAmended, UpdateOutdated,
 }

@@ -20,7 +20,7 @@ const (
 	SessionTooOld      plan.Mark = "device ended by a time limit for sessions"
 )
 
-// SignInMarks returns them.
+// SignInMarks returns the marks of signing in.
 func SignInMarks() []plan.Mark {
 	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued, JoinedByProvider, LinkedByInvite,
 		ClaimedByAddress, RemovedAtProvider, RefreshOvertaken, ProviderLogout, SessionTooOld}

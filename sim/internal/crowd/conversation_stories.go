@@ -169,7 +169,7 @@ func (c *crowd) mentions() {
 	c.do(reader, chat.Unblock{Name: writer})
 }
 
-// largeRoom has texts mention so many that they are listed once for all. The room is just large enough, and its members come and go.
+// largeRoom has messages mention so many members that one row lists them for all. The room is just large enough, and its members come and go.
 func (c *crowd) largeRoom() {
 	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
 		return
@@ -178,9 +178,8 @@ func (c *crowd) largeRoom() {
 	left, members := c.left, slices.Clone(c.names)
 	for i := range 66 - len(members) {
 		members = append(members, fmt.Sprint("m", i))
-		c.order(Order{Query: replica.Operate{Command: chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember}}})
+		c.operate(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember}) // several at once get E_BUSY
 	}
-	c.commit()
 	c.set("max-members", "1000", "cluster-memberships", "1000000")
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
 	c.operate(chat.BeginImport{Source: in.Name, Name: in.Name})
@@ -197,6 +196,8 @@ func (c *crowd) largeRoom() {
 	c.operate(finish)
 	text := func() string { return c.text() + pick(c, " @channel", " @channel", " @here", " @"+reader, "") }
 	c.do(writer, chat.Send{To: in.Name, Body: text()}, chat.Send{To: in.Name, Body: c.text() + " @channel"})
+	c.commit()
+	c.do(writer, chat.Edit{In: in, Seq: v.Last(), Body: text()})
 	for range 8 {
 		c.commit()
 		seq := v.Last() - min(v.Last(), uint64(c.upTo(3)))

@@ -45,8 +45,9 @@ type Order struct {
 	Command chat.Command
 	Query   replica.Query
 	Invite  chat.InviteHash
-	Token   chat.Token    // if not zero, the command is a first contact with this token, whoever has the device's id
-	Proof   *proofs.Proof // nil: the one that the account takes
+	Token   chat.Token      // if not zero, the command is a first contact with this token, whoever has the device's id
+	Bot     chat.InviteHash // if not zero, the query comes with this token and without a device
+	Proof   *proofs.Proof   // nil: the one that the account takes
 }
 
 // TokenOf is the token of a device that the crowd has made.

@@ -11,7 +11,7 @@ import (
 
 // The commands of core/chat/rules/imports.md, also such as no importer would give.
 
-// source is mostly new.
+// source returns the id that something has in an export. It is mostly new.
 func (c *crowd) source() string {
 	if c.oneIn(5) {
 		return pick(c, "", "again", "again")

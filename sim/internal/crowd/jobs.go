@@ -88,11 +88,11 @@ type team struct {
 	*crowd
 	cluster JobCluster
 	rooms   [2]*chatmodel.Conversation // of the present job
-	nth     int                        // job
+	nth     int                        // the number of the present job, from 0
 	filled  int                        // how many jobs had begun when a room was last made long
 }
 
-// Jobs is how many kinds there are.
+// Jobs returns how many kinds of jobs there are.
 func Jobs() int { return len(jobs()) }
 
 // RunJobs has a new cluster do the jobs of these kinds, one after the other.
@@ -220,7 +220,7 @@ func (c *team) race(j *job, t target) {
 	}
 }
 
-// someMove is mostly one of the job's own. The others keep its lists from deciding what can matter.
+// someMove mostly makes one of the job's own moves. Now and then it makes any, in case the job's lists lack one that matters.
 func (c *team) someMove(j *job, t target) {
 	if c.oneIn(12) {
 		j = new(pick(c.crowd, jobs()...))

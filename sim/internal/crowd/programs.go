@@ -8,7 +8,7 @@ import (
 
 // The commands of webhooks and bots.
 
-// newToken is seldom none, or one that a program has or had.
+// newToken mostly returns a new token. Otherwise it returns zero, or one that a program has or had.
 func (c *crowd) newToken() chat.InviteHash {
 	if c.oneIn(4) {
 		return pick(c, c.recentToken(), c.recentToken(), chat.InviteHash{})
@@ -44,6 +44,7 @@ func (c *crowd) useHook(name string) {
 	}
 	c.commit()
 	c.postTwice(token)
+	c.readByToken(name, token)
 	c.ask(pick(c, name, c.somebody()), replica.ListHooks{Room: in}, replica.ListHooks{})
 	switch hook, maker := c.model.Holder(token, chatmodel.Now), c.account(name); {
 	case hook == nil || maker == nil:
@@ -74,8 +75,26 @@ func (c *crowd) useBot(name string) {
 		c.commandByToken(bot)
 	}
 	c.postTwice(c.recentToken())
+	token := c.model.TokenOf(c.account(bot))
+	if c.readByToken(name, token); c.oneIn(3) {
+		c.operate(chat.Suspend{Name: bot})
+		c.readByToken(name, token)
+		c.operate(chat.Resume{Name: bot})
+	}
 	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"), Hash: pick(c, c.newToken(), c.recentToken())})
 	c.postTwice(c.recentToken())
+	c.readByToken(name, token)
+}
+
+// readByToken asks with a token what a person would ask, so the program often has no right to it.
+func (c *crowd) readByToken(person string, token chat.InviteHash) {
+	if token == (chat.InviteHash{}) {
+		return
+	}
+	for _, q := range []replica.Query{c.queryOf(person, c.conversation(person, c.oneIn(4))), replica.History{With: chat.General, Latest: true},
+		pick[replica.Query](c, replica.ListConversations{}, replica.ListRooms{}, replica.ListPeople{}, replica.ListAccounts{})} {
+		c.queries = append(c.queries, Order{Bot: token, Query: q})
+	}
 }
 
 // commandByToken has a bot give commands without its device. They draw from few keys, so some are repeats.

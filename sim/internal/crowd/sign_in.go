@@ -65,7 +65,7 @@ func (c *signInCrowd) pos() uint64 {
 	return index
 }
 
-// run ends a round with these orders. Now and then the leader dies over them.
+// run ends a round with these orders. Now and then the leader dies before it has answered them.
 func (c *signInCrowd) run(orders ...Order) {
 	if c.left -= len(orders); c.oneIn(12) && !c.world.Over() {
 		c.world.Interrupt(orders, nil)
@@ -75,7 +75,7 @@ func (c *signInCrowd) run(orders ...Order) {
 	c.commit()
 }
 
-// proof is a new one of a person in a way. It is good if the account has that way.
+// proof makes a new proof for a person. It is valid if the account has that way.
 func (c *signInCrowd) proof(name string, way chat.Way) *proofs.Proof {
 	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.pos(), c.upTo(10))
 	switch way {
@@ -89,7 +89,7 @@ func (c *signInCrowd) proof(name string, way chat.Way) *proofs.Proof {
 	return p
 }
 
-// rightProof is one that the account takes.
+// rightProof makes a proof that the account accepts.
 func (c *signInCrowd) rightProof(name string) *proofs.Proof {
 	return c.proof(name, pick(c.crowd, c.model.Ways(c.account(name))...))
 }
@@ -112,7 +112,7 @@ func (c *signInCrowd) anyProof(name string) *proofs.Proof {
 func (c *signInCrowd) entry(name string, id chat.DeviceID, p *proofs.Proof) Order {
 	login := chat.Login{Name: name, Token: c.world.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
 	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval || p.Way == chat.ByRescue; alone != c.oneIn(25) {
-		return Order{Device: id, Command: chat.SignIn{Name: name, Token: login.Token, Label: login.Label, Takeover: login.Takeover}, Proof: p}
+		return Order{Device: id, Command: chat.SignIn(login), Proof: p}
 	}
 	return Order{Device: id, Command: login, Proof: p}
 }
@@ -164,7 +164,7 @@ func (c *signInCrowd) disturb(name string) {
 		c.letTimePass, c.letTimePass)(name)
 }
 
-// tryAnyWay also signs in again on a device that somebody has.
+// tryAnyWay signs in with any proof, on a new device or on one that is open.
 func (c *signInCrowd) tryAnyWay(name string) {
 	id := c.stranger()
 	if a := c.account(pick(c.crowd, name, c.somebody())); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
@@ -202,7 +202,7 @@ func (c *signInCrowd) overtakeProof(name string) {
 
 func (c *signInCrowd) addFactor(name string) { c.proved(name, chat.AddFactor{}, chat.ByNewFactor) }
 
-// removeFactor then tries a proof that was made before.
+// removeFactor removes one factor or all, and then tries a proof that was made before.
 func (c *signInCrowd) removeFactor(name string) {
 	own, old := cmp.Or(c.account(name), &chatmodel.Account{}).Factors(), c.rightProof(name)
 	if c.oneIn(3) {

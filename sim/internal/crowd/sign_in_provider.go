@@ -35,13 +35,13 @@ func (c *signInCrowd) someProvider() chat.SetProvider {
 	return chat.SetProvider{Provider: p}
 }
 
-// setProvider then lets a stranger try the new rules.
+// setProvider changes the provider, and then lets a stranger try the new rules.
 func (c *signInCrowd) setProvider() {
 	c.operate(c.someProvider())
 	c.run(c.newcomer("stranger"))
 }
 
-// link then tries the way in that the account had before.
+// link links an account, and then tries the way in that the account had before.
 func (c *signInCrowd) link(name string) {
 	old := c.rightProof(name)
 	c.person(name).NoRefreshToken = c.oneIn(3)

@@ -38,11 +38,11 @@ func letter(i int) byte { return 'a' + byte(i) }
 func (s *step) startClient(current bool) {
 	var journal session.Journal
 	journal.Apply(s.outbox)
-	recovered, bound := journal.Recovered(), s.scope.Bound
+	recovered, bound := journal.Recovered(), s.scope.bound
 	recovered.Current = current
 	s.saving = nil
 	s.client = session.NewClient(session.ClientConfig{
-		Servers: addresses, Seed: uint64(s.left[crash]), Void: []byte{void}, FollowRestore: !s.scope.Stops,
+		Servers: addresses, Seed: uint64(s.left[crash]), Void: []byte{void}, FollowRestore: !s.scope.stops,
 		Silence: silence, BackoffMin: pause, BackoffMax: pause, SettleDelay: pause,
 		BoundToHistory: func(command []byte) bool { return command[0] == bound },
 	}, recovered, 0)
@@ -56,7 +56,7 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 	for {
 		c.Step(c.Now()+wait, in, &s.out)
 		s.carryOut()
-		if s.saving != nil && s.scope.FastDisk {
+		if s.saving != nil && s.scope.fastDisk {
 			wait, in = 0, s.store()
 		} else if at := c.Deadline(); at > c.Now() && at < c.Now()+time.Second {
 			wait, in = at-c.Now(), session.Tick{}

@@ -145,11 +145,11 @@ func (s *step) do(m move) {
 
 func (s *step) submit() {
 	i := int(s.scope.bounds[submit] - s.left[submit] - 1)
-	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true, First: i == 0 && s.scope.NewDevice}
+	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true, First: i == 0 && s.scope.newDevice}
 	if s.left[timeOut] > 0 {
 		in.Timeout = timeLimit
 	}
-	if letter(i) == s.scope.Bound {
+	if letter(i) == s.scope.bound {
 		s.boundTo = s.client.History().Anchor
 	}
 	s.say("the user gives %c", letter(i))

@@ -11,7 +11,7 @@ import (
 // past is what the rules must remember. It is part of the state, so the search never merges two pasts that differ for a rule.
 type past struct {
 	facts     [maxCommands]fact
-	boundTo   session.Anchor // the client's, when Scope.Bound was given
+	boundTo   session.Anchor // the client's, when Scope.bound was given
 	follows   uint8          // origin.losses of the history to which the client has crossed in this life
 	crossings uint8          // in this life
 	stops     uint8          // with E_OTHER_HISTORY, in this life
@@ -68,7 +68,7 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 		s.fail("order", "%c runs after a command that was given later", q.what)
 	case s.facts[i]&notApplied != 0 && v == s.cluster:
 		s.fail("outcome", "%c runs, and the user was told that it never will", q.what)
-	case q.what == s.scope.Bound && !s.servers.has(v, s.boundTo):
+	case q.what == s.scope.bound && !s.servers.has(v, s.boundTo):
 		s.fail("bound", "%c was given after entry %d, and runs in a history that lacks it", q.what, s.boundTo.Index)
 	}
 }
@@ -101,9 +101,9 @@ func (s *step) checkNote(n session.ClientNote) {
 
 func (s *step) mayStop(code string) bool {
 	if code == string(session.NoSession) {
-		return s.scope.NewDevice && s.sender.ran[0] == 0
+		return s.scope.newDevice && s.sender.ran[0] == 0
 	}
-	return s.scope.Stops && s.cluster.losses > 0
+	return s.scope.stops && s.cluster.losses > 0
 }
 
 // checkOutcome looks at what the user is told of a command.
@@ -161,7 +161,7 @@ func (s *step) checkState() {
 	switch {
 	case s.waits > maxWaits:
 		s.fail("progress", "the client gets all its answers, and never finishes")
-	case s.scope.Stops && !s.resumed && s.client.Pos().Epoch > 1:
+	case s.scope.stops && !s.resumed && s.client.Pos().Epoch > 1:
 		s.fail("stop", "the client goes on in a new epoch without Resume")
 	case s.quiet() && s.client.Idle():
 		s.checkAtRest()
@@ -171,7 +171,7 @@ func (s *step) checkState() {
 
 func (s *step) checkAtRest() {
 	pos, anchor := s.client.Shown()
-	known := !s.scope.NewDevice || s.cluster.ran[0] != 0
+	known := !s.scope.newDevice || s.cluster.ran[0] != 0
 	unaware := !s.warned && known && pos.Epoch == s.cluster.epoch && s.servers.has(s.cluster, anchor)
 	for i, f := range s.facts {
 		switch {

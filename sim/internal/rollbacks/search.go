@@ -103,7 +103,7 @@ func Run(scope Scope, maxStates int) (r Result) {
 // begin returns the first state. Unless the device is new, it has signed up, and no copy or backup is older than that.
 func (x *search) begin() *state {
 	s := step{search: x, state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
-	if !x.scope.NewDevice {
+	if !x.scope.newDevice {
 		a := x.servers.ask(s.cluster, request{what: signUp, dseq: 1})
 		s.cluster, a.from.earlier = a.from, nil
 		s.outbox = &session.Save{Next: 2, Through: 1, Pos: a.reply.Pos}

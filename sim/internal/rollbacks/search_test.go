@@ -7,7 +7,7 @@ import (
 
 // The story of a path has a line for each move, with what came of it.
 func TestStoryOfARollback(t *testing.T) {
-	scope := &Scope{bounds: bounds{submit: 2, rollBack: 1}, FastDisk: true}
+	scope := &Scope{bounds: bounds{submit: 2, rollBack: 1}, fastDisk: true}
 	x := &search{scope: scope, servers: newServers(scope)}
 	next := move{kind: deliver}
 	got := x.tell(x.begin(), []move{{kind: submit}, next, next, {rollBack, 1}, {hangUp, 0}, {kind: submit}, next, next, next, next})

@@ -98,7 +98,7 @@ func (all *servers) found() *server {
 	settings := chat.DefaultSettings()
 	settings.OpenAuth, settings.SendPerSec = true, 0
 	v := &server{origin: origin{epoch: 1}, disk: disk.New(foundingChain(1), replica.Genesis(settings))}
-	v.start(all.scope.Compact)
+	v.start(all.scope.compact)
 	return all.findOrAdd(v)
 }
 
@@ -150,7 +150,7 @@ func (all *servers) command(what byte) chat.Command {
 		return nil
 	case what == void:
 		return chat.Void{}
-	case what == signUp, what == 'a' && all.scope.NewDevice:
+	case what == signUp, what == 'a' && all.scope.newDevice:
 		return chat.Signup{Name: account, Token: chat.Token{1}}
 	}
 	return chat.Send{To: account, Body: string(what)}
@@ -175,10 +175,10 @@ func (all *servers) after(c change) *server {
 		v.disk, err = disk.FromBackup(backup, foundingChain(v.epoch))
 		must(err)
 		v.log = v.log[:backup.Of.Mark.Index]
-		v.start(all.scope.Compact)
+		v.start(all.scope.compact)
 	case rollBack:
-		if !all.scope.WithMemory {
-			v.start(all.scope.Compact)
+		if !all.scope.withMemory {
+			v.start(all.scope.compact)
 		}
 	}
 	all.changed[c] = all.findOrAdd(v)

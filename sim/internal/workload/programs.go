@@ -124,6 +124,7 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	if c.World.Checks.Level() >= chat.Upkeep && r.UpTo(2) == 0 {
 		commandByToken(c, r, op)
+		readByToken(c, c.Roll("read by token", op.ID), tokens)
 	}
 	for i := range r.LogUpTo(3) {
 		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))], To: pick(r, someConversation(c, r, false).Name, world.AccountName(op.To)),
@@ -157,5 +158,18 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 				chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0},
 				chat.Edit{In: in, Seq: recent, Body: "e" + body}, chat.Unsend{In: in, Seq: recent})}, true)
 		}
+	}
+}
+
+// readByToken reads with the newest tokens, which may be revoked or a webhook's. It leaves out the worlds in which a token can go to
+// another bot during a read, because real tokens are random.
+func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
+	if c.World.Collides() {
+		return
+	}
+	v, root := meetingPlace(c, r)
+	for _, token := range tokens[max(0, len(tokens)-3):] {
+		c.AskByToken(r, token, pick[replica.Query](r, replica.History{Conversation: v.ID, Latest: true}, replica.History{Conversation: v.ID, Root: root},
+			replica.History{Conversation: someConversation(c, r, false).ID}, replica.ListMembers{Room: chat.Where{ID: v.ID}}, replica.ListConversations{}))
 	}
 }

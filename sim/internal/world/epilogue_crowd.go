@@ -93,6 +93,9 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []
 		in := &calls[i]
 		*in = replica.Call{Conn: crowdConn, ID: w.calls, Date: s.date(), Device: session.DeviceID(o.Device), Token: c.token(o.Device),
 			Query: o.Query, Stale: o.Query != nil && o.Device != chat.DeviceID{}, Invite: o.Invite}
+		if o.Bot != (chat.InviteHash{}) {
+			in.Bot, in.Token, in.Stale = true, session.Token(o.Bot), true
+		}
 		if o.Command == nil {
 			continue
 		}

@@ -10,10 +10,10 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// signInCluster is a world as the crowd sees it that tries all ways to sign in.
+// signInCluster implements crowd.SignInCluster.
 type signInCluster struct{ *crowdCluster }
 
-// RunSignIns lets that crowd give so many commands.
+// RunSignIns lets the sign-in crowd give so many commands.
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
 		crowd.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands)

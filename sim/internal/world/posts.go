@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -81,4 +82,9 @@ func (c *Client) post(r *plan.Roll, q replica.Post, hasKey bool) {
 		t.ask(attempt, func(*replica.Reply) { c.World.MarkIf(t.tries > 1, postMoved, t.s.Name) })
 	}
 	t.move()
+}
+
+// AskByToken is AskAside with a program's token. The read is stale, as in the Web API.
+func (c *Client) AskByToken(r *plan.Roll, hash chat.InviteHash, q replica.Query) {
+	c.aside(r.UpTo(len(c.World.Servers)), replica.Call{Token: session.Token(hash), Bot: true, Stale: true, Query: q})
 }

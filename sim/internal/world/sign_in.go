@@ -50,7 +50,7 @@ func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, coverage.FactorUsed)
 }
 
-// Provider returns the company's.
+// Provider returns the company's identity provider.
 func (w *World) Provider() *proofs.Provider { return &w.signIns.provider }
 
 func (w *World) cutOffProvider(d time.Duration, loses bool) {
@@ -73,7 +73,7 @@ func (s *Server) askProvider(timedOut replica.Input, request func() replica.Inpu
 	})
 }
 
-// checkProofs comes before secrets, which forgets what came with a call.
+// checkProofs checks proofs and refreshes tokens for the replica. It must run before Server.secrets, which forgets what came with a call.
 func (s *Server) checkProofs(out *replica.Output) {
 	w := s.w
 	for _, ask := range out.Proofs {
@@ -141,10 +141,10 @@ func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 	return w.Provider().Person(fmt.Sprint("p", a.UID))
 }
 
-// NextToken is that of the client's next device.
+// NextToken returns the token of the client's next device.
 func (c *Client) NextToken() chat.Token { return chat.Token(c.drawDevice(c.dev.count + 1).token) }
 
-// settleSignIns demands that who is removed at the provider loses all devices, and so does whose session is too old. That may
+// settleSignIns demands that devices end if their person is removed at the provider, or their session is too old. That may
 // take the rest of an outage, a failed refresh, and the next one.
 func (w *World) settleSignIns() {
 	m := w.model()
