@@ -12,7 +12,7 @@ import (
 
 // A server is told to stop while it starts on a disk that hangs: it ends.
 func TestStopWhileTheDiskHangsAtTheStart(t *testing.T) {
-	tier.Nightly(t, "servers")
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
 	fifo := filepath.Join(s.dirs[0], "seen.json") // whoever reads it waits for ever

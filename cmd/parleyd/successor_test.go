@@ -100,7 +100,7 @@ func TestOldServersStopForGood(t *testing.T) {
 
 // A backup that is restored at a member's address stops the old servers when they return, before they elect a leader.
 func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
-	tier.Nightly(t, "servers")
+	tier.Slow(t)
 	t.Parallel()
 	s := downCluster(t)
 	file := filepath.Join(t.TempDir(), "backup")

@@ -44,7 +44,7 @@ func TestAdministratorsHearOfADeadServer(t *testing.T) {
 
 // A server that is alone behind NAT does not reach its advertised address, and still notices that its backups fail.
 func TestWarningsOfAServerBehindNAT(t *testing.T) {
-	tier.Nightly(t, "servers")
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
 	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--listen", realnettest.FreeAddresses(t, 1)[0], "--ballast", "0",
