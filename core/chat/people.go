@@ -162,11 +162,12 @@ type Person struct {
 	Photo       FileKey // zero: there is none
 	Bot         bool
 	Suspended   bool
+	Unclaimed   bool // it was imported, and its owner has not signed in yet
 }
 
 func (s *State) person(a *account) Person {
 	p := a.profile()
-	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a), a.program, a.suspended}
+	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a), a.program, a.suspended, s.isUnclaimed(a)}
 }
 
 // People gives a page of the people whom an account sees, by name.

@@ -816,6 +816,7 @@ func appendPersonJSON(b []byte, m *wire.Person) []byte {
 	b = append(appendText(append(b, `"photo":`...), m.GetPhoto()), ',')
 	b = append(strconv.AppendBool(append(b, `"bot":`...), m.GetBot()), ',')
 	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
+	b = append(strconv.AppendBool(append(b, `"unclaimed":`...), m.GetUnclaimed()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -1127,6 +1127,7 @@ declare namespace Received {
     photo: string;
     bot: boolean;
     suspended: boolean;
+    unclaimed: boolean;
   };
 
   type NotifyState = {

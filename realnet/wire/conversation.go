@@ -169,7 +169,7 @@ func encodePeople(p *replica.People) *People {
 	for _, one := range p.List {
 		w.List = append(w.List, &Person{
 			Uid: uint64(one.UID), Name: one.Name, DisplayName: one.DisplayName, Title: one.Title, Status: one.Status,
-			Online: one.Online, Admin: one.Admin, Guest: one.Guest, Photo: encodeFileKey(one.Photo), Bot: one.Bot, Suspended: one.Suspended,
+			Online: one.Online, Admin: one.Admin, Guest: one.Guest, Photo: encodeFileKey(one.Photo), Bot: one.Bot, Suspended: one.Suspended, Unclaimed: one.Unclaimed,
 		})
 	}
 	return w
@@ -180,7 +180,7 @@ func decodePeople(w *People) (*replica.People, error) {
 		photo, _ := chat.ParseFileKey(p.GetPhoto()) // or there is none
 		return chat.Person{
 			UID: chat.UID(p.GetUid()), Name: p.GetName(), DisplayName: p.GetDisplayName(), Title: p.GetTitle(), Status: p.GetStatus(),
-			Online: p.GetOnline(), Admin: p.GetAdmin(), Guest: p.GetGuest(), Photo: photo, Bot: p.GetBot(), Suspended: p.GetSuspended(),
+			Online: p.GetOnline(), Admin: p.GetAdmin(), Guest: p.GetGuest(), Photo: photo, Bot: p.GetBot(), Suspended: p.GetSuspended(), Unclaimed: p.GetUnclaimed(),
 		}, texts("profile", []string{p.GetName(), p.GetDisplayName(), p.GetTitle(), p.GetStatus()})
 	})
 	return &replica.People{List: list, More: w.GetMore()}, err

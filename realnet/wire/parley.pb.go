@@ -9667,6 +9667,7 @@ type Person struct {
 	Photo         string                 `protobuf:"bytes,9,opt,name=photo,proto3" json:"photo,omitempty"` // as File.key; empty: none
 	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
 	Suspended     bool                   `protobuf:"varint,100,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	Unclaimed     bool                   `protobuf:"varint,525,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"` // it was imported, and its owner has not signed in yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9774,6 +9775,13 @@ func (x *Person) GetBot() bool {
 func (x *Person) GetSuspended() bool {
 	if x != nil {
 		return x.Suspended
+	}
+	return false
+}
+
+func (x *Person) GetUnclaimed() bool {
+	if x != nil {
+		return x.Unclaimed
 	}
 	return false
 }
@@ -19202,7 +19210,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\"C\n" +
 	"\x06People\x12%\n" +
 	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.PersonR\x04list\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x8a\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xa9\x02\n" +
 	"\x06Person\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -19214,7 +19222,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05guest\x18\b \x01(\bR\x05guest\x12\x14\n" +
 	"\x05photo\x18\t \x01(\tR\x05photo\x12\x11\n" +
 	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
-	"\tsuspended\x18d \x01(\bR\tsuspended\">\n" +
+	"\tsuspended\x18d \x01(\bR\tsuspended\x12\x1d\n" +
+	"\tunclaimed\x18\x8d\x04 \x01(\bR\tunclaimed\">\n" +
 	"\x06Typing\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\"f\n" +

@@ -327,7 +327,7 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 31, Hooks: &replica.HookList{Hooks: make([]chat.Hook, 2)}},
 		{ID: 32, Hooks: &replica.HookList{}},
 		{ID: 33, Thread: &replica.Thread{Messages: []chat.Message{{Body: "x", Program: true}}}, Identity: &chat.Identity{Bot: true}},
-		{ID: 34, People: &replica.People{List: []chat.Person{{Bot: true}}}},
+		{ID: 34, People: &replica.People{List: []chat.Person{{Bot: true}, {Unclaimed: true}}}},
 		{ID: 35, Accounts: &replica.AccountList{Accounts: []chat.Account{{Bot: true}, {HasToken: true}, {Unclaimed: true}}}},
 		{ID: 36, Rooms: &replica.RoomList{Rooms: []chat.RoomOverview{{Importing: true}}}},
 	} {

@@ -79,7 +79,8 @@ func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replic
 		if o := m.seen(a, name, pos); o != nil {
 			p := o.profile.at(pos)
 			list = append(list, chat.Person{UID: o.UID, Name: o.Name, DisplayName: p.displayName, Title: p.title, Status: p.status,
-				Online: o.online.at(pos), Admin: o.admin.at(pos), Guest: o.guest.at(pos), Photo: m.photoOf(o, pos), Bot: o.IsProgram(), Suspended: o.suspended.at(pos)})
+				Online: o.online.at(pos), Admin: o.admin.at(pos), Guest: o.guest.at(pos), Photo: m.photoOf(o, pos), Bot: o.IsProgram(), Suspended: o.suspended.at(pos),
+				Unclaimed: m.Unclaimed(o, pos)})
 			if p != (profile{}) {
 				m.observer.Met(coverage.ProfileShown)
 			}
