@@ -7,7 +7,7 @@ import { call, check, connect, forgetAhead, isSignedOut, request } from './net/c
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
 import { renewCookies } from './net/servers.js';
-import { allowSeveralDevices, showAccount } from './chat/account.js';
+import { allowSeveralDevices, remind, showAccount, tellRole } from './chat/account.js';
 import { loadConversations } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
 import { listenForKeys } from './chat/keys.js';
@@ -24,7 +24,6 @@ import { recount } from './chat/waiting.js';
 const SIGN_IN_PATHS = ['/approve', '/rescue', '/reset', '/signin'];
 
 let bannerTimer = 0;
-let reminded = false; // the account has lacked a way to sign in that the team requires
 
 function banner(text = '') {
   clearTimeout(bannerTimer);
@@ -68,14 +67,14 @@ function renderAccount() {
   fill($('account'), avatarOf(state.me.name, true), el('span.name', nameOf(state.me.name)), el('small', 'Settings'));
   $('add-room').hidden = Boolean(state.me.guest);
   $('invite').hidden = $('administration').hidden = !state.me.admin;
-  reminded ||= state.me.mustEnrol || state.me.mustLink;
-  if (reminded) signingIn().then((loaded) => loaded.remind(), () => {}); // the next connection tries again
+  remind();
 }
 
 // checkRole is for a role or a way to sign in that was changed while the page was open. No event tells of that.
 async function checkRole() {
   const { identity } = await call({ whoami: {} });
   if (!identity || /** @type {const} */ (['admin', 'guest', 'linked', 'mustEnrol', 'mustLink']).every((key) => identity[key] === state.me[key])) return;
+  tellRole(identity);
   state.me = identity;
   renderAccount();
   recount();

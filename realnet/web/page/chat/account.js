@@ -1,8 +1,27 @@
 // Opening the dialogs about one's own account. They are in parts/directory/account.js, which is loaded on demand.
 
-import { state } from '../lib/state.js';
-import { directory, labelOf, showFromDirectory } from './people.js';
+import { toast } from '../lib/dom.js';
+import { firstScreen, state } from '../lib/state.js';
+import { signingIn } from './on_demand.js';
+import { directory, importedNamesake, labelOf, onPeople, showFromDirectory } from './people.js';
+import { RECOVERED } from './signin.js';
 
 export const showAccount = () => showFromDirectory(labelOf(state.me.name), (loaded) => loaded.showAccount());
 
 export const allowSeveralDevices = async () => (await directory()).allowSeveralDevices();
+
+let reminded = false;
+
+// remind loads parts/signin/reminders.js only for an account that may need one. After a failure, the next connection tries again.
+export function remind() {
+  const { mustEnrol, mustLink, linked } = state.me;
+  reminded ||= Boolean(mustEnrol || mustLink || (state.hello.policy.providerPage && !linked) || localStorage.getItem(RECOVERED) || importedNamesake());
+  if (reminded) firstScreen.then(signingIn).then((loaded) => loaded.remind(), () => {});
+}
+
+/** tellRole is called before the page takes a new identity. @param {Received.Identity} identity */
+export function tellRole({ admin, guest }) {
+  if (admin !== state.me.admin || guest !== state.me.guest) toast(`You are now ${admin ? 'an administrator' : guest ? 'a guest' : 'a member'}.`);
+}
+
+onPeople(remind);

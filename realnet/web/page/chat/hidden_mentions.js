@@ -1,5 +1,6 @@
 // A reply can mention somebody who does not follow its thread: by @channel or @here, or by name if the thread is older than their
 // membership. Neither the conversation nor Threads shows it. So the conversation's mark stops before it, and a line leads to it.
+// The line also leads to a mention among many unread messages, which a jump to the end would pass.
 
 /** @import { Conversation } from './conversations.js' */
 import { $, button, el, reconcile } from '../lib/dom.js';
@@ -13,6 +14,7 @@ import { linkToMessage } from './places.js';
 
 const COUNTED = 32; // a summary counts no more mentions
 const MAX_PAGES = 10;
+const MANY = 20; // unread messages: more than a screen shows
 
 /** @type {Set<number>} the positions of the replies that this tab has shown, or that the user has dismissed */
 export const seen = new Set();
@@ -42,21 +44,27 @@ async function fetchUnread(c) {
   return all.filter(({ m }) => m.seq > c.read).reverse();
 }
 
-/** hiddenMentions gives those up to c.last, the oldest first. @param {Conversation} c */
-export async function hiddenMentions(c) {
+/** unreadMentions gives those up to c.last, the oldest first. @param {Conversation} c */
+async function unreadMentions(c) {
   if (!c.member || !c.mentions || !knowsLevel7()) return [];
   const key = [c.id, c.read, c.mentions, c.mentions >= COUNTED && c.last].join();
   if (asked?.key !== key) asked = { key, unread: fetchUnread(c).catch(() => []) };
-  return (await asked.unread).filter(({ m }) => isHidden(m));
+  return asked.unread;
 }
+
+/** @param {Conversation} c */
+export const hiddenMentions = async (c) => (await unreadMentions(c)).filter(({ m }) => isHidden(m));
 
 async function render() {
   const c = state.open;
-  const hidden = c ? await hiddenMentions(c) : [];
+  const all = c ? await unreadMentions(c) : [];
   if (c !== state.open) return;
-  reconcile($('hidden-mentions'), hidden.slice(0, 1), () => hidden.map(({ m }) => m.index).join(), ({ m, author }) => el('div.absent',
-    el('p', nameOf(author), ' mentioned you in a thread. ', el('a', { href: linkToMessage(m) }, 'Show it'), hidden.length > 1 && ` (${hidden.length - 1} more)`),
-    button('Dismiss', () => markSeen(hidden.map((mention) => mention.m)), '.quiet')));
+  const hidden = all.filter(({ m }) => isHidden(m));
+  const shown = c && c.unread > MANY && hidden.length === 0 ? all.filter(({ m }) => m.placement !== 'PLACEMENT_THREAD' && !m.unsent) : hidden;
+  reconcile($('hidden-mentions'), shown.slice(0, 1), () => shown.map(({ m }) => m.index).join(), ({ m, author }) => el('div.absent',
+    el('p', nameOf(author), ` mentioned you ${isHidden(m) ? 'in a thread' : 'further down'}. `,
+      el('a', { href: linkToMessage(m) }, 'Show it'), shown.length > 1 && ` (${shown.length - 1} more)`),
+    isHidden(m) && button('Dismiss', () => markSeen(hidden.map((mention) => mention.m)), '.quiet')));
 }
 
 on('erased', () => { asked = null; });

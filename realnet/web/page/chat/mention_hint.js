@@ -8,8 +8,9 @@ import { NO_CONVERSATION, isWritable } from './conversations.js';
 import { admit } from './guests.js';
 import { mentionedNames } from './markup.js';
 import { isBroadcast } from './names.js';
-import { labelOf, personOf } from './people.js';
+import { askAbout, labelOf, personOf } from './people.js';
 import { changeRoom } from './rooms.js';
+import { whoCannotRead } from './suspended.js';
 import { listed } from './text.js';
 
 const MAX_NAMES = 10; // of one text; each costs a query
@@ -55,6 +56,10 @@ export class MentionHint {
     }
     if (unknown.length > 0) toast(`${listed(unknown)} reached nobody: no account has that name.${unknown.includes('@all') ? ' To reach all members, write @channel.' : ''}`);
     this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
+    if (replaced || unknown.length > 0) return; // that toast stays
+    const away = names.filter((name) => whoCannotRead([name])).slice(0, MAX_NAMES);
+    await askAbout(away); // they may have come meanwhile
+    if (whoCannotRead(away)) toast(whoCannotRead(away));
   }
 
   /** @param {Conversation} room @param {string[]} names */

@@ -33,7 +33,8 @@ function render() {
   const inThread = shown.filter((line) => state.thread && line.root === state.thread && !hasLeftThread(line) && line.conversation === state.open?.id);
   renderList($('pending'), shown.filter((line) => !inThread.includes(line)));
   renderList(pendingInThread, inThread);
-  reconcile($('notice'), box.notice ? [box.notice] : [], (code) => code, renderNotice);
+  const lost = texts.filter((line) => NOTICES[line.code ?? ''] && !line.files && !hasLeftThread(line)); // the others need a look each
+  reconcile($('notice'), box.notice ? [box.notice] : [], (code) => code + lost.map((line) => line.id), (code) => renderNotice(code, lost));
   clearTimeout(pendingTimer);
   if (shown.length < texts.length) pendingTimer = setTimeout(render, QUIET_MS);
 }
@@ -69,10 +70,18 @@ on('outbox', (changed) => {
 on('changed', followRenames);
 on('opened', render);
 
-/** @param {string} code */
-function renderNotice(code) {
-  const text = `${NOTICES[code]} Recent messages may be gone. If you wrote any of them here, you can send them again.`;
-  return el('div', el('p', text), button('Dismiss', () => setNotice(''), '.quiet'));
+/** @param {string} code @param {Line[]} lost */
+function renderNotice(code, lost) {
+  const text = `${NOTICES[code]} Recent messages and changes may be gone. `
+    + `Repeat any recent ${state.me.admin ? 'offboarding, suspension, ' : ''}sign-out, deletion or change of password.`;
+  /** @param {typeof resend} action */
+  const forAll = (action) => async () => {
+    for (const line of lost) await action(line.id);
+  };
+  return el('div.absent', el('p', text), el('div.buttons', lost.length > 1 && [
+    button(`Send ${lost.length} again`, forAll(resend)),
+    button(`Discard ${lost.length}`, () => confirm('Discard these texts?', 'This browser forgets them. That cannot be undone.', 'Discard', forAll(discard)), '.quiet'),
+  ], button('Dismiss', () => setNotice(''), '.quiet')));
 }
 
 /** @param {Line} line @param {string} why */

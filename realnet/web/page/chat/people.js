@@ -63,6 +63,15 @@ export const hasAccount = (name) => !name.endsWith(')');
 /** @param {string} name */
 export const isOnline = (name) => state.online && Boolean(personOf(name)?.online);
 
+/** absenceOf says why somebody reads nothing at present, if that is so. @param {Person} [p] */
+export const absenceOf = (p) => (p?.suspended ? 'suspended' : p?.unclaimed ? 'not here yet' : '');
+
+// importedNamesake finds an unclaimed account that may be the user's own.
+export function importedNamesake() {
+  const mine = people.get(keyOf(state.me.name))?.looks;
+  return [...people.values()].find((p) => p.unclaimed && !p.suspended && p.looks.some((look) => mine?.includes(look)));
+}
+
 /** onPeople calls a listener when a profile has changed, or who is online. @param {() => unknown} listener */
 export const onPeople = (listener) => listeners.push(listener);
 
@@ -84,7 +93,7 @@ export function labelOf(name) {
 }
 
 /**
- * nameOf is an element with a person's label. Without room it cuts the display name, never the account's. inList marks a guest, and who is suspended.
+ * nameOf is an element with a person's label. Without room it cuts the display name, never the account's. inList marks a guest, and who cannot read.
  * @param {string} name
  */
 export const nameOf = (name, inList = false) => bind(el(inList ? 'span.person.listed' : 'span.person'), name);
@@ -116,7 +125,7 @@ function draw(node) {
   const [called, account] = partsOf(name);
   node.classList.toggle('online', node.matches('.presence') && isOnline(name));
   const listed = node.matches('.listed') ? personOf(name) : undefined;
-  const note = [account, listed?.guest && 'guest', listed?.suspended && 'suspended'].filter(Boolean).join(' · ');
+  const note = [account, listed?.guest && 'guest', absenceOf(listed)].filter(Boolean).join(' · ');
   const photo = personOf(name)?.photo;
   const bot = node.matches('.program') || isBot(name);
   const shown = [called, note, photo, bot].join('\n');

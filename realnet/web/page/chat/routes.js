@@ -8,7 +8,7 @@
 
 /** @import { Conversation } from './conversations.js' */
 import { $, fill, showError } from '../lib/dom.js';
-import { emit, knowsLevel7, on, state, store, stored } from '../lib/state.js';
+import { emit, knowsLevel7, on, state, store, stored, teamName } from '../lib/state.js';
 import { askAhead, askNow } from '../net/connection.js';
 import { Composer } from './composer.js';
 import { findConversation, findPerson, joined, linkTo } from './conversations.js';
@@ -107,7 +107,7 @@ async function openConversation() {
   const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0, seq } = found instanceof Error ? {} : found;
   hasNothing = !c;
   if (c) return show(c, root, seq);
-  timeline.showHeading('Welcome to Parley', state.me.guest
+  timeline.showHeading(`Welcome to ${teamName()}`, state.me.guest
     ? `You are a guest here. A room appears as soon as a member adds you to it. Your account’s name is ${state.me.name}.`
     : 'Find a room, or write to somebody.');
 }

@@ -54,7 +54,7 @@ function renderItem(c) {
       c.note && el('small', c.note),
       c.added && !c.unread && el('span.added', 'new'),
       c.mentions && el(c.muted ? 'span.badge' : 'span.badge.mention', `@${c.mentions}`),
-      c.unread && el(isRoom(c) ? 'span.badge.plain' : 'span.badge.direct', { title: `${c.unread} unread${caveat}` }, short(c.unread)))));
+      c.unread && el(isRoom(c) ? 'span.badge.plain' : 'span.badge.direct', { title: `${c.unread} unread${caveat}` }, caveat && c.unread <= 999 && '≤', short(c.unread)))));
 }
 
 /** @param {string} id @param {Item[]} items @param {string} hint stands in an empty section @param {string | false} [adder] the button that it stands for */

@@ -1,12 +1,12 @@
 // Signing up and signing in with a password. The other ways are in parts/signin.
 
 /** @import { Child, Values } from '../lib/dom.js' */
-import { $, button, checkbox, el, errorLine, field, fill, form, showError, textFields } from '../lib/dom.js';
+import { $, button, checkbox, el, errorLine, field, fill, form, inputOf, showError, textFields } from '../lib/dom.js';
 import { state, teamName } from '../lib/state.js';
 import { request } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
 import { clearNotifications } from './installed.js';
-import { inviteCode } from './invite.js';
+import { inviteCode, personalCode } from './invite.js';
 import { signingIn } from './on_demand.js';
 import { isAccountName, propose, signupNames } from './people_signup.js';
 import { dateAndTime } from './text.js';
@@ -22,6 +22,8 @@ import { dateAndTime } from './text.js';
 
 // In localStorage: when this device last gave more than a plain password, or confirmed its owner. Empty: never.
 export const PROVED = 'proved';
+// In localStorage: not empty if this device has signed in with a recovery code, until its owner dismisses the reminder.
+export const RECOVERED = 'recovered';
 const NEEDS_MORE = ['E_CODE_NEEDED', 'E_FACTOR_NEEDED', 'E_COMPANY_SIGN_IN', 'E_LINK_NEEDED'];
 
 // deviceLabel is what the account's other devices are told of this one.
@@ -51,6 +53,12 @@ function wholeCode(text) {
   const code = inviteCode(text);
   if (!code) throw new Error('The invite is damaged or cut off. Copy all of it.');
   return code;
+}
+
+/** openPersonalInvite leaves the form for a new account, as such an invite is for one that exists. @param {Event} event */
+function openPersonalInvite(event) {
+  const code = personalCode(inputOf(event).value);
+  if (code) location.assign(`/reset#${code}/welcome`);
 }
 
 /** @param {string} title @param {Child} text @param {Child[]} content */
@@ -95,6 +103,7 @@ export async function openDevice(call, flow) {
   if (!code) {
     localStorage.setItem('name', (call.login ?? call.signup ?? call.useReset)?.name ?? reply.result?.label ?? '');
     localStorage.setItem(PROVED, call.way ? `${Date.now()}` : '');
+    localStorage.setItem(RECOVERED, call.way === 'WAY_RECOVERY_CODE' ? '1' : '');
     return flow.done(reply, call);
   }
   const who = call.login ?? call.signIn;
@@ -147,7 +156,7 @@ export function signIn(why = '', unsent = []) {
     const cutOff = Boolean(invite) && !inviteCode(invite);
     const names = signupNames();
     const all = [names.fields, passwordField(true), (cutOff || (policy.inviteOnly && !invite)) &&
-      field('Invite', 'code', {}, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
+      field('Invite', 'code', { oninput: openPersonalInvite }, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
     showCard('Create your account', invite ? `You are invited to ${team}.` : `Join ${team}.`,
       form(all, 'Create account', ({ code = invite, password }) => names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {}))),
       el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')), backToChoice());
@@ -156,7 +165,8 @@ export function signIn(why = '', unsent = []) {
   /** @param {Values} values */
   function logIn(values) {
     if (isAccountName(values.name.trim())) return submit('login', values);
-    throw Object.assign(new Error(`Sign in with your account name, such as ${propose(values.name) || 'ada'}, and not with your display name.`), { field: 'name' });
+    const example = propose(values.name.replace(/(.)@.*/, '$1')) || 'ada';
+    throw Object.assign(new Error(`Sign in with your account name, such as ${example}, and not with your display name or e-mail address.`), { field: 'name' });
   }
 
   function showLogin() {
@@ -171,7 +181,7 @@ export function signIn(why = '', unsent = []) {
   function showFirst(isNew) {
     const usePassword = isNew ? showSignup : showLogin;
     if (!state.hello.policy.providerPage) return usePassword();
-    return signingIn().then((loaded) => loaded.showChoice('Sign in', why || `${invite ? 'You are invited' : 'Welcome'} to ${team}.`,
+    return signingIn().then((loaded) => loaded.showChoice(invite ? 'Create your account' : 'Sign in', why || `${invite ? 'You are invited' : 'Welcome'} to ${team}.`,
       () => ({ signIn: { label: deviceLabel(), code: invite && wholeCode(invite) } }), usePassword, !invite && passkeyButton(), unsent.length > 0 && renderUnsent(unsent)), (error) => {
       usePassword();
       showError(error);

@@ -1,13 +1,19 @@
-// A conversation with somebody who is suspended says so above the text field.
+// A conversation with somebody who is suspended, or has not claimed their imported account, says so above the text field.
 
 import { el, fill } from '../lib/dom.js';
 import { isGroup, isRoom } from '../lib/state.js';
 import { labelOf, onPeople, othersIn, personOf } from './people.js';
 
+/** whoCannotRead has a sentence for each such person. @param {string[]} names */
+export const whoCannotRead = (names) => names.flatMap((name) => {
+  const p = personOf(name);
+  if (p?.suspended) return `${labelOf(name)} is suspended, and cannot read what you write here.`;
+  return p?.unclaimed ? `${labelOf(name)} has not signed in yet. What you write waits for them.` : [];
+}).join(' ');
+
 /** @param {HTMLElement} place */
 function draw(place) {
-  const names = (place.dataset.readers ?? '').split(',').filter((name) => personOf(name)?.suspended).map(labelOf);
-  const text = names.length > 0 ? `${names.join(', ')} ${names.length > 1 ? 'are' : 'is'} suspended, and cannot read what you write here.` : '';
+  const text = whoCannotRead((place.dataset.readers ?? '').split(','));
   if (place.textContent !== text) fill(place, text && el('p', { role: 'status' }, text));
 }
 

@@ -61,7 +61,7 @@ import { duration, showRows, tag } from './elements.js';
 /** @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact about one server, certificate or the like; bad is a word for what is wrong */
 
 /** @type {Record<string, string | undefined>} */
-const HEALTH = { ok: 'All is well', degraded: 'It works, but needs attention', 'no majority': 'No majority: nothing can be sent' };
+const HEALTH = { ok: 'All is well', degraded: 'It works, but needs attention', 'no majority': 'No majority: nothing can be sent', full: 'No disk space: nothing can be sent' };
 
 /** @returns {Section} */
 export function clusterSection() {
@@ -98,10 +98,11 @@ export function clusterSection() {
 }
 
 /** @param {Cluster} view */
-function describeHealth({ health = '', up, size, leader, problems, older, feature_level: level = LEVEL }) {
+function describeHealth({ health = '', up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
   const waiting = older?.length ? `${older.join(', ')}: an older version, or not heard yet`
     : level < LEVEL && `Feature level ${level} is in force. Newer features wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
-  return { health, text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`, lines: [...problems, waiting] };
+  const isFull = health === 'degraded' && members?.some((m) => m.id === leader && ['short', 'full'].includes(m.space));
+  return { health: isFull ? 'full' : health, text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`, lines: [...problems, waiting] };
 }
 
 /** @param {ReturnType<typeof describeHealth>} summary */

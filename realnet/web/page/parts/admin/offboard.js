@@ -71,10 +71,12 @@ function renderPlan(b, botHooks) {
 
 /** showDone says what is left to do. @param {Received.Belongings} b from before @param {Sent.Offboard} did @param {() => boolean} isShown */
 async function showDone(b, did, isShown) {
-  const after = await (await directory()).tryBelongings(b.name);
+  const { stepsElsewhere, tryBelongings } = await directory();
+  const after = await tryBelongings(b.name);
   const botHooks = await renderBotHooks(b); // again, as the tokens worked while the question was open
   if (!isShown()) return toast(`${b.name} is offboarded.`);
   dialog(`${b.name} is offboarded`, !b.deleted && el('p', 'The account is suspended, and signed out everywhere.'),
+    stepsElsewhere(b, true).map((step) => el('p.caution', step)),
     part('Rooms', (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')), 'Under Rooms, you can make a member the owner of a room that has none.'),
     !did.endHooks && part('Webhooks', b.hooks.map(renderHook), `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`),
     part('Bots', b.bots, `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`),

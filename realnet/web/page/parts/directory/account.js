@@ -28,7 +28,7 @@ async function askForProof(task) {
 }
 
 export function showAccount() {
-  const { openAuth, multiLogin } = state.hello.policy;
+  const { openAuth, multiLogin, providerPage } = state.hello.policy;
   const { name, admin, guest, bot, linked } = state.me;
   dialog(labelOf(name),
     el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `, el('bdi', state.me.label)),
@@ -37,7 +37,7 @@ export function showAccount() {
       entry('Notifications', 'This device, pauses and quiet hours', () => showPart('Notifications', notifying, (loaded) => loaded.showNotifications())),
       entry('Devices', 'Where you are signed in', () => showOnDemand('Your devices', 'showDevices')),
       !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
-      !openAuth && !bot && hasLevel8() && entry('Signing in', linked ? 'Your company account, and terminals' : 'Passkeys and codes', () => showPart('Signing in', signingIn, (loaded) => loaded.showWays())),
+      !openAuth && !bot && hasLevel8() && entry('Signing in', linked || providerPage ? 'Your company account, and more' : 'Passkeys and codes', () => showPart('Signing in', signingIn, (loaded) => loaded.showWays())),
       !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
       entry('Help', 'Keys and formatting', showHelp)),
@@ -90,7 +90,8 @@ async function changePassword() {
   });
 }
 
-export async function deleteAccount() {
+/** @param {string} [why] @param {() => void} [goOn] loads the next page */
+export async function deleteAccount(why, goOn) {
   const proof = await askForProof({ name: 'delete' });
   dialog('Delete your account?', el('p.hint', 'Asking the server…'));
   const isShown = thisDialog();
@@ -99,9 +100,9 @@ export async function deleteAccount() {
   const choice = hasErasure() && el('fieldset', el('legend', 'What you wrote'),
     checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }), checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
     el('small.meaning', 'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.'));
-  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), consequences, choice, proof.field];
+  const fields = [why && el('p', why), el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), consequences, choice, proof.field];
   formDialog('Delete your account?', fields, 'Delete account',
-    ({ fate, ...passwords }) => leave(proof.run(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords)), '.danger');
+    ({ fate, ...passwords }) => leave(proof.run(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords), goOn), '.danger');
 }
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.
@@ -115,11 +116,11 @@ async function signOut() {
  * leave removes the account's secret and texts from the browser. The feed may end before the command is answered.
  * @param {Promise<unknown>} command
  */
-async function leave(command) {
+async function leave(command, goOn = () => location.replace('/')) {
   await Promise.race([command, ended]);
   await Promise.race([notifying().then((loaded) => loaded.forgetDevice()).catch(() => {}), sleep(3000)]); // else the sign-in form does it
   await request('DELETE', '/api/session');
   await forgetOutbox();
   forgetDrafts();
-  location.replace('/');
+  goOn();
 }

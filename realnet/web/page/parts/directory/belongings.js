@@ -1,10 +1,11 @@
 // What a change to an account means for its rooms, webhooks, bots and invites.
 
-import { el } from '../../lib/dom.js';
+import { el, isolated } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
-import { titleOf } from '../../chat/people.js';
+import { personOf, titleOf } from '../../chat/people.js';
+import { refreshPolicy } from '../../chat/signin.js';
 
 const MOST_NAMES = 20;
 
@@ -13,7 +14,19 @@ const list = (names) => names.slice(0, MOST_NAMES).join(', ') + (names.length > 
 
 /** tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it. @param {string} name */
 export async function tryBelongings(name) {
-  return state.hello.level >= 8 ? (await askNow({ listBelongings: { name } }).catch(() => undefined))?.belongings : undefined;
+  if (state.hello.level < 8) return undefined;
+  const [reply] = await Promise.all([askNow({ listBelongings: { name } }).catch(() => undefined), state.online && refreshPolicy()]); // for stepsElsewhere
+  return reply?.belongings;
+}
+
+/** stepsElsewhere names what no change to the account can do. @param {Received.Belongings} b @param {boolean} shutsOut */
+export function stepsElsewhere(b, shutsOut) {
+  const { contact, providerPage, providerName } = state.hello.policy;
+  const p = personOf(b.name);
+  return p?.bot ? [] : [
+    shutsOut && providerPage && !p?.guest && `Remove ${b.name} at ${providerName || 'your provider'} too. A company account that is not linked here may get a new account.`,
+    b.admin && contact && `People who cannot sign in are sent to “${isolated(contact)}”. If that is ${b.name}, change “Whom to ask” under Administration, Settings.`,
+  ].filter(Boolean);
 }
 
 /** @param {Received.Belongings | undefined} b @param {'demote' | 'suspend' | 'delete' | 'erase'} change */
@@ -35,6 +48,7 @@ export function renderConsequences(b, change) {
     b.resetLinks > 0 && `This ends ${count(b.resetLinks, 'reset link')}.`,
     deletes && b.groups > 0 && `This closes ${count(b.groups, 'group')}, which the others can still read.`,
     change === 'erase' && b.reports > 0 && `This closes ${count(b.reports, 'open report')}.`,
+    ...stepsElsewhere(b, change !== 'demote' && b.uid !== state.me.uid),
   ].filter(Boolean);
   return lines.length > 0 && el('ul.consequences', lines.map((line) => el('li', line)));
 }

@@ -3,7 +3,7 @@
 import { button, closeDialog, dialog, el, field, fill, formDialog, showError, thisDialog, toast } from '../../lib/dom.js';
 import { knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
-import { askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf, runLevel7 } from '../../chat/people.js';
+import { absenceOf, askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf, runLevel7 } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
 import { renderLine } from '../../chat/text.js';
 import { photoField } from './photo.js';
@@ -47,7 +47,7 @@ export function showCard(name, back) {
 /** @param {string} name @param {boolean} isMissing unless the directory has it: a server was asked */
 function renderCard(name, isMissing) {
   const p = personOf(name);
-  const facts = p ? [p.bot && 'A program', p.admin ? 'Administrator' : p.guest ? 'Guest' : !p.bot && 'Member', p.suspended ? 'suspended' : state.online && (isOnline(name) ? 'online' : 'away')].filter(Boolean).join(' · ') : '';
+  const facts = p ? [p.bot && 'A program', p.admin ? 'Administrator' : p.guest ? 'Guest' : !p.bot && 'Member', absenceOf(p) || (state.online && (isOnline(name) ? 'online' : 'away'))].filter(Boolean).join(' · ') : '';
   return [
     avatarOf(p?.name ?? name, true),
     el('div', el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()), p?.title && el('p', el('bdi', p.title)),

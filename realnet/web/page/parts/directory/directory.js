@@ -1,7 +1,7 @@
 // The dialogs about people, programs, rooms and one's own account. chat/people.js loads this folder.
 
 export { allowSeveralDevices, deleteAccount, showAccount } from './account.js';
-export { renderConsequences, tryBelongings } from './belongings.js';
+export { renderConsequences, stepsElsewhere, tryBelongings } from './belongings.js';
 export { showCard } from './card.js';
 export { chooseRecipients, showDirectory } from './choosing.js';
 export { cleanRooms } from './cleanup.js';

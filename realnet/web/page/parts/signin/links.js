@@ -7,6 +7,7 @@ import { el, field, fill, form, isolated } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { deviceLabel, newPasswordField, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
 import { textButton } from './elements.js';
+import { providerName } from './provider.js';
 import { showChoice } from './steps.js';
 
 const leave = () => location.replace('/');
@@ -21,6 +22,8 @@ export function showForgotten(showLogin) {
   const whom = el('p', { role: 'status' }, whomToAsk());
   refreshPolicy().then(() => fill(whom, whomToAsk()));
   showCard('Forgot your password?', 'An administrator can give you a link with which you choose a new one. Nobody else learns it.', whom,
+    el('p.hint', 'Moved here from Slack? Its password does not work here. Open your personal invite.'),
+    state.hello.policy.providerPage && el('p.hint', `A linked account has no password. Go back, and continue with ${providerName()}.`),
     el('p.hint', 'The only administrator? Run ', el('code', 'parleyd user passwd NAME --data DIR'), ' on a server.'),
     textButton('Back', showLogin));
 }

@@ -23,6 +23,10 @@ import { base64url, randomBytes, showDialog } from './elements.js';
 
 export const TRIP = 'provider trip'; // in sessionStorage, so only this tab can finish it
 
+/** noteUnlinked tells the next sign-in card that this browser's person has an account with a password. @param {'' | 'guest' | 'member'} role */
+export const noteUnlinked = (role) => localStorage.setItem('unlinked', role);
+export const lastUnlinked = () => localStorage.getItem('unlinked');
+
 export const providerName = () => state.hello.policy.providerName || 'your company';
 
 /** @param {Purpose & {from?: string}} purpose */

@@ -3,13 +3,14 @@
 /** @import { Proof } from './elements.js' */
 /** @import { Trip } from './provider.js' */
 import { button, el, field, inputOf, showError, thisDialog } from '../../lib/dom.js';
-import { teamName } from '../../lib/state.js';
+import { on, state, teamName } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
 import { run } from '../../net/sender.js';
+import { directory } from '../../chat/people.js';
 import { openDevice, showCard } from '../../chat/signin.js';
 import { copyButton, showDialog, textButton } from './elements.js';
 import { forgetProof, needFreshProof, noteProof } from './fresh.js';
-import { TRIP, leaveForProvider, providerName } from './provider.js';
+import { TRIP, leaveForProvider, noteUnlinked, providerName } from './provider.js';
 
 const answer = new URLSearchParams(location.search);
 
@@ -46,15 +47,39 @@ function proofOf({ verifier }) {
  */
 const repeatOnce = (trip) => (error) => (error.code === 'E_PROOF_SPENT' && !trip.repeated ? leaveForProvider({ ...trip, repeated: true }) : Promise.reject(error));
 
+/** @type {(() => Promise<unknown>) | null} what the address has asked for, and needs a connection */
+let waiting = null;
+
+/** @param {() => Promise<unknown>} action */
+export const whenOnline = (action) => { waiting = action; };
+
+on('listed', () => {
+  waiting?.().catch(showError);
+  waiting = null;
+});
+
 /** greet speaks up if the person may have expected another account. @param {Trip} trip @param {Received.Reply} reply @param {() => void} enter */
-function greet({ invited }, { result }, enter) {
+function greet({ invited, from }, { result }, enter) {
   const name = result?.label ?? '';
   const start = button('Start chatting', enter, '.primary');
+  /** giveUp offers to delete this account, which frees the company account for the other. @param {string} advice @param {string} address */
+  const giveUp = (advice, address) => () => {
+    whenOnline(async () => (await directory()).deleteAccount(`Your company account can belong to only one account, so delete ${name} first. ${advice}`, () => {
+      localStorage.removeItem('name');
+      noteUnlinked('member');
+      location.replace(address);
+    }));
+    enter();
+  };
+  noteUnlinked('');
   if (result?.sent) {
+    const advice = state.hello.policy.providerRequired ? 'Then ask an administrator for a reset link to your old account' : 'Then sign in with your old password';
     showCard(`Welcome to ${teamName()}`, `Your new account is called ${name}. Others mention you as @${name}.`, start,
-      el('small', 'Did you have an account here before? Then delete this new one under Settings, and link the old one instead.'));
+      button('I have an account already', giveUp(`${advice}, or open your personal invite.`, '/')),
+      el('small', 'If you were here before, or in this team’s Slack, your conversations are in that account.'));
   } else if (invited && invited.toLowerCase() !== name.toLowerCase()) {
-    showCard(`You are signed in as ${name}`, `Your company account belongs to ${name} already, so the link for ${invited} was not used.`, start);
+    showCard(`You are signed in as ${name}`, `Your company account belongs to ${name} already, so the link for ${invited} was not used.`, start,
+      button(`Use ${invited} instead`, giveUp(`Do that only if you made it by mistake. The link for ${invited} then opens again.`, from)));
   } else enter();
 }
 
@@ -83,6 +108,7 @@ export async function finishProof(trip, resume) {
   async function attempt() {
     await run(trip.links ? { linkProvider: {} } : { prove: {} }, proofOf(trip));
     noteProof();
+    noteUnlinked('');
     if (isShown()) resume().catch(showError);
   }
   async function again() {
@@ -91,7 +117,9 @@ export async function finishProof(trip, resume) {
   }
   await attempt().catch(repeatOnce(trip)).catch((error) => {
     if (error instanceof Refusal && error.code === 'E_PROOF_NEEDED') forgetProof();
-    if (isShown()) showDialog(title, '', el('div.buttons', button('Try again', again, '.primary')));
+    const advice = trip.links && error.code === 'E_OTHER_IDENTITY'
+      && `If you have chosen “Continue with ${providerName()}” before, that has made a second account. Sign in to it in a private window, delete it under Settings, and try again.`;
+    if (isShown()) showDialog(title, advice, el('div.buttons', button('Try again', again, '.primary')));
     throw error;
   });
 }

@@ -2,12 +2,11 @@
 
 /** @import { SignIn } from '../../net/servers.js' */
 /** @import { Task } from './provider.js' */
-import { dialog, showError } from '../../lib/dom.js';
-import { on } from '../../lib/state.js';
+import { dialog } from '../../lib/dom.js';
 import { directory } from '../../chat/people.js';
 import { confirmUnlink, helpWithLostPhone } from './accounts.js';
 import { rescue, resetPassword } from './links.js';
-import { finishProof, finishSignIn, isTrial, showTrial, takeTrip } from './provider_return.js';
+import { finishProof, finishSignIn, isTrial, showTrial, takeTrip, whenOnline } from './provider_return.js';
 import './refusals.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
 import { showWays } from './ways.js';
@@ -15,8 +14,9 @@ import { showWays } from './ways.js';
 export { countWays, renderWays, waysOf, wordsOf } from './accounts.js';
 export { needFreshProof, runFresh } from './fresh.js';
 export { showForgotten } from './links.js';
+export { remind } from './reminders.js';
 export { showChoice, showStep, signInWithPasskey } from './steps.js';
-export { remind, showWays } from './ways.js';
+export { showWays } from './ways.js';
 
 /** resume opens the dialog for which the page has left. @param {Task} task */
 async function resume(task) {
@@ -24,14 +24,6 @@ async function resume(task) {
   if (task.name === 'delete') return (await directory()).deleteAccount();
   return { approve: approveTerminal, 'single password': createSinglePassword, ways: showWays }[task.name]();
 }
-
-/** @type {(() => Promise<unknown>) | null} what the address has asked for, and needs a connection */
-let whenOnline = null;
-
-on('listed', () => {
-  whenOnline?.().catch(showError);
-  whenOnline = null;
-});
 
 /**
  * openPath is for a page that was opened at /reset, /rescue, /approve or /signin. It gives true if the session or the path has changed.
@@ -42,10 +34,10 @@ export async function openPath(session) {
   const path = location.pathname;
   if (path === '/approve') {
     if (signedInAs) history.replaceState(null, '', '/');
-    whenOnline = () => {
+    whenOnline(() => {
       dialog('Approve a terminal');
       return approveTerminal();
-    };
+    });
     return false;
   }
   // These cards end by loading the page anew, so that nothing of another account stays on it.
@@ -54,7 +46,7 @@ export async function openPath(session) {
 
   const trip = takeTrip();
   const task = trip?.task;
-  if (task && signedInAs && trip.device === session.device) whenOnline = () => finishProof(trip, () => resume(task));
+  if (task && signedInAs && trip.device === session.device) whenOnline(() => finishProof(trip, () => resume(task)));
   history.replaceState(null, '', task ? trip.from : !trip && signedInAs ? '/' : await finishSignIn(trip));
   return true;
 }

@@ -11,7 +11,7 @@ import { deviceLabel, openDevice, refreshPolicy, showCard } from '../../chat/sig
 import { codeField, codeProof, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, showRecoveryCodes } from './enrol.js';
 import { mayHavePasskey, passkeyProof, whyNoPasskeys } from './passkey.js';
-import { leaveForProvider, providerName } from './provider.js';
+import { lastUnlinked, leaveForProvider, providerName } from './provider.js';
 
 /**
  * showChoice is the first card of a team with company sign-in.
@@ -19,10 +19,20 @@ import { leaveForProvider, providerName } from './provider.js';
  */
 export function showChoice(title, text, purpose, usePassword, ...more) {
   const { providerRequired } = state.hello.policy;
-  const hasLink = ['/join', '/reset'].includes(location.pathname);
-  showCard(title, text, button(`Continue with ${providerName()}`, () => leaveForProvider(purpose()), '.primary'),
-    providerRequired ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link')) : button('Use a password', usePassword), more,
-    !hasLink && !providerRequired && el('small', 'Is your account here not linked yet? Use its password, and link it under Settings. Otherwise you get a second account.'));
+  const last = !['/join', '/reset'].includes(location.pathname) && lastUnlinked();
+  const passwordFirst = last === 'guest' || (last && !providerRequired);
+  const company = button(`Continue with ${providerName()}`, () => leaveForProvider(purpose()), passwordFirst ? '' : '.primary');
+  showCard(title, text, passwordFirst ? [button('Use a password', usePassword, '.primary'), company]
+    : [company, providerRequired ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link')) : button('Use a password', usePassword)],
+  more, last !== 'guest' && renderAdvice());
+}
+
+// renderAdvice is for those to whom the provider's button is the wrong one.
+function renderAdvice() {
+  const { providerRequired } = state.hello.policy;
+  if (location.pathname === '/join') return !providerRequired && el('small', `No account at ${providerName()}? Use a password, which you choose next.`);
+  return location.pathname !== '/reset' && el('small', 'Is your account here not linked yet? ',
+    providerRequired ? 'Ask an administrator for a reset link.' : 'Use its password, and link it under Settings.', ' Otherwise you get a second account.');
 }
 
 /** @param {Flow} flow */

@@ -2,8 +2,9 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { Enrolment } from './enrol.js' */
-import { $, button, confirm, dialog, el, fill, form, load, thisDialog } from '../../lib/dom.js';
-import { state, teamName } from '../../lib/state.js';
+import { button, confirm, dialog, el, form, load, thisDialog } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { remind } from '../../chat/account.js';
 import { refreshPolicy } from '../../chat/signin.js';
 import { showDialog, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, sendFactor, showRecoveryCodes } from './enrol.js';
@@ -13,17 +14,6 @@ import { leaveForProvider, providerName } from './provider.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
 
 const day = new Intl.DateTimeFormat([], { dateStyle: 'medium' }).format;
-const reminder = el('div.absent', { role: 'status' });
-
-// remind is for somebody who was signed in before the team required more than a password.
-export function remind() {
-  const { mustLink, mustEnrol } = state.me;
-  if (!mustLink && !mustEnrol) return reminder.remove();
-  const text = mustLink ? `${teamName()} now signs in with ${providerName()}. Link your account while you are still signed in.`
-    : `${teamName()} now requires a passkey or an authenticator app.`;
-  if (reminder.firstChild?.textContent !== text) fill(reminder, el('p', text), button('Set it up', showWays));
-  if (!reminder.isConnected) $('notice').before(reminder);
-}
 
 /** @param {Child} title @param {Child} text @param {Child[]} actions */
 const row = (title, text, ...actions) => el('li', el('p', el('b', title), ' ', el('small', text)), actions);

@@ -1,0 +1,178 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// personalInvite returns the NAME.CODE of a new one.
+func (c *cluster) personalInvite(name string) string {
+	code, hash := newLinkCode()
+	c.give(chat.CreateReset{Name: name, Hash: hash, LifeNs: 3600e9})
+	return name + "." + code
+}
+
+// Whoever writes to an unclaimed account is told. Its owner is led to it from each wrong form, and from a second account.
+func TestUnclaimedAccountIsPointedOut(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	startImport(t, c)
+	ada.visit("#/to/bob")
+	ada.sees(".composer", "has not signed in yet")
+	ada.look("unclaimed")
+	ada.openConversation("#general")
+	ada.say("@bob are you there?")
+	ada.sees("#toast", "has not signed in yet")
+	ada.lookBehind("unclaimed-directory", "not here yet", "Directory")
+
+	bob := open(t, c.url)
+	bob.submit("name", "Bob Okafor", "password", password)
+	bob.sees(".reminder", "The imported account @bob has your name")
+	bob.look("imported-namesake")
+	c.give(chat.Set{Name: "registration", Value: "invite"})
+	bob.signOut()
+	bob.submit("name", "bob@example.com", "password", password)
+	bob.sees(".error", "such as bob,")
+	code := c.personalInvite("bob")
+	for text, want := range map[string]string{
+		"<https://chat.example.com/reset#" + code + "/welcome>":   code,
+		"parley://a:1/reset#keys." + code[:9] + "\n> " + code[9:]: code,
+		"parley://a:1/reset#keys.dr." + code:                      "dr." + code,
+		"parley://a:1/reset#keys." + code[:20]:                    "",
+		"parley://a:1/#" + code:                                   "",
+	} {
+		bob.is("(await importFile('chat/invite.js')).personalCode($[0]) === $[1]", text, want)
+	}
+	bob.click("Create an account")
+	bob.until("((e) => (e.value = $[0], setTimeout(() => e.dispatchEvent(new Event('input')), 50)))(all('[name=code]')[0])", "parley://a:1/reset#keys."+code)
+	bob.sees(".card", "are here already")
+	bob.submit("password", password)
+	bob.shows("@Bob Okafor (@bob) are you there?")
+	ada.click("Directory")
+	ada.until("texts('.person').filter((text) => text.includes('not here yet')).join() === 'cy not here yet'")
+}
+
+// Somebody who uses the provider before linking, or before opening their personal invite, is led back to their first account.
+func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
+	tier.Nightly(t, "signin")
+	servers, first := startTeam(t, 1)
+	c := startCompany(servers, 1)
+	startImport(t, servers)
+	ada := open(t, c.url)
+	ada.continueAs("Continue with Acme", "ada")
+	ada.sees(".card", "called ada2")
+	ada.look("second-account")
+
+	first.reloadAndWait()
+	first.clicks("Set it up", "Link your company account")
+	first.submit("password", password)
+	first.continueAs("Continue with Acme", "ada")
+	first.sees("p", "has made a second account")
+
+	ada.click("I have an account already")
+	ada.sees("p", "delete ada2 first")
+	ada.look("second-account-delete")
+	ada.follow("button", "Delete account")
+	ada.clickAmong(".primary", "Use a password")
+	ada.submit("name", "ada", "password", password)
+	ada.sees(".reminder", "Link this account first")
+	ada.look("link-offer")
+	ada.clicks("Set it up", "Link your company account")
+	ada.submit("password", password)
+	ada.continueAs("Continue with Acme", "ada")
+	ada.sees("p", "have no password here")
+	ada.click("Close")
+	ada.seesNo(".reminder")
+	ada.signOut()
+	ada.sees(".primary", "Continue with Acme")
+
+	bob := open(t, c.url).joinAs("bob")
+	check(t, bob.window.navigate(c.url+"/reset#"+c.personalInvite("bob")+"/welcome"))
+	bob.continueAs("Continue with Acme", "bob")
+	bob.click("Use bob instead")
+	bob.sees("p", "delete bob2 first")
+	bob.follow("button", "Delete account")
+	bob.continueAs("Continue with Acme", "bob")
+	bob.sees("#account", "Bob Okafor")
+}
+
+// A guest is led to the password. When an administrator leaves, the page names the provider and the contact, which offboarding does not change.
+func TestComingAndGoingWithCompanySignIn(t *testing.T) {
+	tier.Nightly(t, "signin")
+	servers, ada := startTeam(t, 1)
+	ada.sees("#toast", "You are now an administrator")
+	c := startCompany(servers, 1)
+	code, hash := newLinkCode()
+	c.give(chat.CreateInvite{Hash: hash, Uses: 1, LifeNs: 3600e9, Guest: true})
+	gus := open(t, c.url+"/join#"+code)
+	gus.sees(".card", "No account at Acme?")
+	gus.click("Use a password")
+	gus.submit("name", "gus", "password", password)
+	gus.until("localStorage.unlinked")
+	gus.seesNo(".reminder")
+	gus.signOut()
+	gus.sees(".primary", "Use a password")
+
+	c.named("lea", "Lea Brandt")
+	c.give(chat.SetRole{Name: "lea", Admin: true})
+	c.give(chat.Set{Name: "contact", Value: "lea@example.com"})
+	ada.clicks("Administration", "Lea Brandt", "Suspend")
+	ada.sees(".consequences", "Remove lea at Acme too")
+	ada.clicks("Cancel", "Lea Brandt", "Offboard")
+	ada.sees("h2", "Offboard lea?")
+	ada.click("Offboard")
+	ada.sees(".caution", "Remove lea at Acme too")
+	ada.sees(".caution", "lea@example.com")
+	ada.look("offboarded")
+}
+
+// After weeks away, a large count shows that it is an upper bound, and a line leads to the mention in the middle.
+func TestMentionAmongManyUnread(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.give(chat.Set{Name: "send-rate", Value: "0"})
+	bob := c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#ops", "ada")
+	bob.fill("#ops", 60)
+	bob.say("#ops", "@ada can you decide?")
+	bob.fill("#ops", 60)
+	ada.sees(".badge", "≤121")
+	ada.openConversation("#ops")
+	ada.sees("#hidden-mentions", "bob mentioned you further down")
+	ada.look("mention-further-down")
+	ada.click("Show it")
+	ada.sees(".body", "can you decide?")
+	ada.seesNo("#hidden-mentions p")
+}
+
+// After a restore the page says what to repeat. One click sends all lost messages again, in their order, or discards them.
+func TestRestoreNoticeOffersAllLostMessages(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada, bob := c.signUpAdmin(c.url), open(t, c.url).signUp("bob")
+	restore := c.backUp()
+	for p, texts := range map[*tab]string{ada: "one two three", bob: "four five"} {
+		for text := range strings.FieldsSeq(texts) {
+			p.say(text)
+			p.sees(".body", text)
+		}
+		p.allAnswered()
+	}
+	c.stop()
+	restore()
+	serveAgain()
+	bob.sees("#notice", "Repeat any recent sign-out")
+	bob.clicks("Discard 2", "Discard")
+	ada.sees("#notice", "Repeat any recent offboarding")
+	ada.sees("button", "Send 3 again")
+	ada.look("restored")
+	ada.click("Send 3 again")
+	bob.shows("one", "two", "three")
+}
