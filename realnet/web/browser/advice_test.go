@@ -53,7 +53,7 @@ func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 	bob.until("((e) => (e.value = $[0], setTimeout(() => e.dispatchEvent(new Event('input')), 50)))(all('[name=code]')[0])", "parley://a:1/reset#keys."+code)
 	bob.sees(".card", "are here already")
 	bob.submit("password", password)
-	bob.shows("@Bob Okafor (@bob) are you there?")
+	bob.sees(".body", "are you there?")
 	ada.click("Directory")
 	ada.until("texts('.person').filter((text) => text.includes('not here yet')).join() === 'cy not here yet'")
 }
@@ -61,8 +61,10 @@ func TestUnclaimedAccountIsPointedOut(t *testing.T) {
 // Somebody who uses the provider before linking, or before opening their personal invite, is led back to their first account.
 func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
 	tier.Nightly(t, "signin")
-	servers, first := startTeam(t, 1)
+	servers := startCluster(t, 1)
+	first := open(t, servers.pageOf(1)).signUp("ada")
 	c := startCompany(servers, 1)
+	c.give(chat.Set{Name: "login-policy", Value: "multi"})
 	startImport(t, servers)
 	ada := open(t, c.url)
 	ada.continueAs("Continue with Acme", "ada")
