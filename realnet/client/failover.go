@@ -126,6 +126,20 @@ func (c *Client) failOver(l *clientLink, now time.Duration) {
 	}
 }
 
+// trySpare gives the place of a server that has declined a feed to a spare one. A server with a full disk declines for as long as that
+// lasts, and answers too soon to become suspect. A client that began with its address alone would otherwise get no events.
+func (c *Client) trySpare(l *clientLink) {
+	if len(c.spare) == 0 || l.closed || len(l.sent) > 0 { // an attempt without an answer would stay in doubt
+		return
+	}
+	lost := c.machine.Server() == l.server
+	c.dropLink(l, errRedirected)
+	c.servers[l.server].trouble = nil
+	if lost && c.machine.Idle() { // as in failOver
+		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})
+	}
+}
+
 // currentServer has the servers other than that of l probed, and gives one that has answered since l's became suspect.
 func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	var others []*trunk

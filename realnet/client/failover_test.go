@@ -42,6 +42,18 @@ func TestFeedLeavesSilentServer(t *testing.T) {
 	}
 }
 
+// A client that was given one address takes its feed to another member when that server declines it, as with a full disk.
+func TestFeedLeavesServerThatDeclinesIt(t *testing.T) {
+	t.Parallel()
+	cluster := newFakeCluster(t, 3)
+	f := mustWatch(t, newTestClient(t, Config{Servers: cluster.addresses()[:1]}), WatchFrom{})
+	cluster.setLeader(1)
+	cluster.servers[0].full.Store(true)
+	cluster.closeFeeds(replica.Resume, "")
+	cluster.say("1", "2")
+	wantEvents(t, f, 1, 2)
+}
+
 // A feed stays while no other server does better, and all feeds on a connection share one probe.
 func TestFeedStaysIfAllAreSilent(t *testing.T) {
 	tier.Slow(t)

@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -69,6 +70,7 @@ type fakeServer struct {
 	id      int
 	address string
 	grpc    *grpc.Server
+	full    atomic.Bool // it declines feeds
 }
 
 type fakeFeed struct {
@@ -323,6 +325,10 @@ func (c *fakeCluster) say(bodies ...string) {
 func (c *fakeCluster) attach(s *fakeServer, stream *fakeStream, a *replica.Attach) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if s.full.Load() {
+		stream.send(&wire.ServerFrame{Closings: []*wire.Closing{wire.EncodeClosing(&replica.Closing{Sub: a.Sub, Why: replica.Resume})}})
+		return
+	}
 	f := &fakeFeed{server: s, sub: a.Sub, stream: stream, next: a.After + 1}
 	c.feeds, c.level = append(c.feeds, f), a.Level
 	stream.send(&wire.ServerFrame{Attached: []*wire.Attached{

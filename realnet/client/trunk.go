@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"parley/core/replica"
 	"parley/core/watch"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
@@ -325,9 +326,12 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 		if err != nil && !errors.Is(err, wire.ErrUnknown) { // that ends its feed alone
 			return err
 		}
-		if l := t.link(cl.Sub); t.feed(cl.Sub) != nil {
+		if l, f := t.link(cl.Sub), t.feed(cl.Sub); f != nil {
+			declined := cl.Why == replica.Resume && cl.By == "" && !f.subscription().Granted
 			if cl.Sub >>= laneBits; l.client.stepFeeds(watch.Closing(cl)).PassOver {
 				l.client.passOver(l)
+			} else if declined {
+				l.client.trySpare(l)
 			}
 		}
 	}
