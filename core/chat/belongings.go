@@ -42,7 +42,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	a := bearers[len(bearers)-1]
 	b := &Belongings{
 		UID: a.uid, Name: a.name, Admin: a.admin, Suspended: a.suspended, Deleted: a.ended != 0,
-		LastAdmin:  s.administers(a) && count(s.byKey, s.administers) == 1,
+		LastAdmin:  s.isHumanAdmin(a) && !slices.ContainsFunc(s.byKey, func(o *account) bool { return o != a && s.administers(o) }),
 		ResetLinks: count(s.resets, func(l *resetLink) bool { return l.by == a.uid && now < l.expires }),
 		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
 		Reports:    count(s.reports, func(r *report) bool { return seesAll && (r.by == a.uid || r.author == a.uid) }),
@@ -77,6 +77,15 @@ func appendBelonging[T any](b *Belongings, list []T, item T) []T {
 
 // administers says that a person can sign in to the account, and read warnings and reports.
 func (s *State) administers(a *account) bool {
+	if !s.isHumanAdmin(a) {
+		return false
+	}
+	link, _ := s.links.find(rowKey{uint64(a.uid)})
+	return !link.removed || !s.isLinked(a)
+}
+
+// isHumanAdmin is also true of somebody whom the provider has removed, and who is yet to be offboarded.
+func (s *State) isHumanAdmin(a *account) bool {
 	return a.admin && !a.suspended && !a.program && !s.isUnclaimed(a)
 }
 

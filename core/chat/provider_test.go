@@ -208,6 +208,20 @@ func TestRemovalAtTheProvider(t *testing.T) {
 	}
 }
 
+// An administrator whom the provider has removed reads no warnings, and so counts only after another sign-in.
+func TestRemovedAdministratorDoesNotCount(t *testing.T) {
+	w := withProvider(t)
+	w.signIn("lea", employee("lea"), OK)
+	w.operated(SetRole{Name: "lea", Admin: true}, OK)
+	w.operated(SetRole{Name: "root"}, OK)
+	refusal := w.refreshOf("lea")
+	refusal.Revoked = true
+	w.internal(refusal)
+	equal(t, "none after the removal", w.s.LacksAdministrator(), true)
+	w.signIn("back", employee("lea"), OK)
+	equal(t, "none after a sign-in", w.s.LacksAdministrator(), false)
+}
+
 // A sign-in without a refresh token does not cost the account the token that a refresh is just rotating.
 func TestRotationSurvivesASignInWithoutToken(t *testing.T) {
 	w, c := withProvider(t), employee("ada")

@@ -124,7 +124,8 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 	}
 	a := bearers[len(bearers)-1]
 	admins := filter(m.accounts, func(o *Account) bool {
-		return o.admin.at(pos) && !o.suspended.at(pos) && !o.IsProgram() && !m.Unclaimed(o, pos)
+		removed := o != a && m.isLinked(o, pos) && o.link.at(pos).removed
+		return o.admin.at(pos) && !o.suspended.at(pos) && !o.IsProgram() && !m.Unclaimed(o, pos) && !removed
 	})
 	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos), LastAdmin: len(admins) == 1 && admins[0] == a,
 		Suspended: a.suspended.at(pos), Deleted: !a.has(pos)}
