@@ -38,3 +38,23 @@ func TestTerminalReturn(t *testing.T) {
 	}
 	r.ada.see("\a")
 }
+
+// After more messages than rooms write into a queue, the count still has them all, and a mention among the last.
+func TestTerminalReturnAfterWeeks(t *testing.T) {
+	tier.Nightly(t, "servers")
+	r := newRoom(t, true)
+	r.enter()
+	r.ada.press("\x04")
+	r.ada.exits(exit.OK)
+	r.bob("room", "create", "ops")
+	r.bob("room", "invite", "ops", "ada")
+	send := parley(r, filepath.Join(r.dir, "bob"), r.servers.addresses(), "send", "#ops", "--lines")
+	send.Stdin = strings.NewReader(strings.Repeat("noise\n", 499) + "please sign, @ada\n")
+	if out, err := send.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	r.ada = sit(t, filepath.Join(r.dir, "ada"), r.servers.addresses())
+	r.ada.see("please sign")
+	r.ada.see("-- above: 455 new messages while you were away, from #ops; 1 mention of you; 45")
+	r.ada.see(`\mentions lists`)
+}

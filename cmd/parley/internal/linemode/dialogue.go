@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/client"
 )
 
 // Dialogue is line mode without its terminal: a machine that is told what was typed and what came
@@ -363,6 +364,9 @@ func (d *Dialogue) over(in feedOver) []Action {
 	unsaid = append(unsaid, note{safe.Text(in.why) + again})
 	if in.name == "" && strings.HasPrefix(in.why, "logged out by ") {
 		return append(unsaid, d.hint("2|%s logs in again", safe.Text(was))...)
+	}
+	if in.why == client.WhyText(replica.DeviceClosed, "") {
+		return append(unsaid, d.hint("the account may be suspended, or have a new password; 2|%s tries to log in again", safe.Text(was))...)
 	}
 	return unsaid
 }

@@ -82,7 +82,11 @@ func (m *shell) heard(n client.Note) {
 	for i, server := range n.Trying {
 		n.Trying[i] = m.called(server)
 	}
-	text, object := render.ConnectionLine(n), render.ConnectionObject(n)
+	object := render.ConnectionObject(n)
+	if n.Kept > 0 && m.Link != nil { // the client also counts marks of what was read
+		n.Kept = min(n.Kept, len(m.Unanswered()))
+	}
+	text := render.ConnectionLine(n)
 	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
 		text += "; " + hint
 	}

@@ -121,6 +121,7 @@ func (m *shell) attach() {
 				m.waitFor = end
 			case ctx.Err() == nil:
 				m.away, m.readBefore = end, read
+				m.heldBack = err == nil && end >= g.Attached().After+chat.RoomQueue
 				m.dialogue.noteActivities(roots...) // reading these threads is a change, and no news
 				m.gather(m.reader.Inbox.Cursor)
 			}
@@ -177,6 +178,10 @@ func (m *shell) comeBack(late bool) error {
 	if m.away == 0 || !late && m.reader.Inbox.Cursor < m.away {
 		return nil
 	}
+	if m.heldBack && !late {
+		m.awaitHeldBack()
+		return nil
+	}
 	m.away = 0
 	events, err := m.reader.Unread(m.ctx)
 	if err != nil {
@@ -189,6 +194,28 @@ func (m *shell) comeBack(late bool) error {
 	}
 	m.Warn("messages are not marked as read, and will be shown again", m.reader.Inbox.MarkShown(events...))
 	return nil
+}
+
+// awaitHeldBack makes the rest of a long absence part of what comeBack counts. Rooms stop writing into a long queue, and
+// catch up only when the cluster knows that it is short again.
+func (m *shell) awaitHeldBack() {
+	link, feed, end := m.Link, m.reader.Feed, m.reader.Inbox.Cursor
+	m.away, m.heldBack = math.MaxUint64, false
+	ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(missedWithin))
+	go func() {
+		defer cancel()
+		if feed.Settle(ctx, end) == nil {
+			if me, err := link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Identity != nil {
+				end = max(end, me.Identity.Cursor+me.Identity.Queued)
+			}
+		}
+		m.tasks.post(func() {
+			if m.away == math.MaxUint64 {
+				m.away = end
+				m.feedFailed(m.comeBack(false))
+			}
+		})
+	}()
 }
 
 // show prints events, and notes that they have been.

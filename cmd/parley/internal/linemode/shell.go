@@ -45,6 +45,7 @@ type shell struct {
 	waitFor  uint64 // in a pipe: no next line before this event has come
 	outage   outage
 	notice   string // how new messages are told of: see app.NotifyChoices
+	heldBack bool   // so many came meanwhile that rooms may have more: see awaitHeldBack
 	away     uint64 // at a terminal: events up to here came while nobody was there, and are shown together
 
 	working     bool            // a job runs

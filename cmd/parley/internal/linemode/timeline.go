@@ -76,14 +76,20 @@ func (d *Dialogue) dated(ms int64, text string, object any) []Action {
 // below it too.
 func (d *Dialogue) missed(events []event.Event) []Action {
 	count, sum := countByAuthor(events, d.me)
-	mentions := 0
+	mentions, skipped := 0, 0
 	for _, e := range events {
 		if e.Kind == event.KindMessage && e.Mention {
 			mentions++
 		}
+		if e.Kind == event.KindSkipped && !e.Erased {
+			skipped += int(e.To - e.Seq + 1)
+		}
 	}
 	if mentions > 0 {
 		sum += "; " + format.Count(mentions, "mention") + " of you"
+	}
+	if count > 0 && skipped > 0 {
+		sum += fmt.Sprintf("; %d more not shown", skipped)
 	}
 	var acts []Action
 	if sum != "" {
@@ -96,6 +102,9 @@ func (d *Dialogue) missed(events []event.Event) []Action {
 	}
 	if count > 20 {
 		acts = append(acts, note{"above: " + sum})
+		if mentions+skipped > 0 {
+			acts = append(acts, d.hint(`\mentions lists the messages that mention you`)...)
+		}
 	}
 	return acts
 }

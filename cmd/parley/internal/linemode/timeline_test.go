@@ -151,3 +151,10 @@ func TestHelpNamesAllCommands(t *testing.T) {
 		}
 	}
 }
+
+// A device that is closed without a reason, as by a suspension, is told what to try.
+func TestClosedDeviceGetsAHint(t *testing.T) {
+	if got := told(atTerminal().step(feedOver{why: "device closed"})); !strings.Contains(got, "may be suspended") {
+		t.Errorf("it is told %q", got)
+	}
+}

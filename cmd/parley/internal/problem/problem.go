@@ -64,6 +64,9 @@ func From(err error) *Error {
 	case errors.As(err, &unknown) && unknown.Code == string(session.NoSession):
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: "this device is not logged in any more, and " + unknown.Error(),
 			Hint: "parley login NAME; messages without an answer are kept, and shown then"}
+	case errors.As(err, &unknown) && unknown.Code == "E_BAD_PASSWORD": // a busy server has taken so long that the client asked again
+		return &Error{Exit: exit.Unknown, Class: "unknown", Text: "the password was refused, but an earlier attempt got no answer, so " + unknown.Error(),
+			Hint: "parley outbox retry asks for the password again, and settles it"}
 	case errors.As(err, &unknown):
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(),
 			Hint: "parley outbox retry settles it; running the command again would do it twice"}

@@ -102,7 +102,7 @@ var sentences = map[string]sentence{
 	"E_NO_SUCH_INVITE":   {exit.Refused, "this invite has expired, is used up or was withdrawn", "ask an administrator for a new one"},
 	"E_BAD_INVITE":       {exit.Data, "such an invite cannot be made", "an invite has 1 to 10000 uses, and lasts 365 days at most"},
 	"E_TOO_MANY_INVITES": {exit.Refused, "the cluster has too many open invites", "parley invite list shows them, and parley invite revoke ID ends one"},
-	"E_NOT_ADMIN":        {exit.Refused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
+	"E_NOT_ADMIN":        {exit.Refused, "only an administrator may do this", "ask one to do it. Whoever runs a server can appoint one: parleyd user role NAME admin --data DIR"},
 	"E_SUSPENDED":        {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
 
 	"E_NO_SUCH_RESET": {exit.Refused, "this reset link has expired, is used or was replaced", "ask an administrator for a new one. A personal invite is such a link; if you have used it, run parley login {bare}"},
@@ -361,6 +361,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if ended := (*client.FeedEndedError)(nil); code == "E_NO_SESSION" && errors.As(d.Why, &ended) {
 		s.text, d.Why = "{why}", errors.New("this device was "+client.WhyText(ended.Why, ended.By))
+		if strings.HasPrefix(ended.By, "your company") { // such an account has no password
+			s.hint = "parley login --browser, if you still have an account at your company"
+		}
 	}
 	var limit *client.LimitError
 	if errors.As(d.Why, &limit) {

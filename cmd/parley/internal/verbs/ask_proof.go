@@ -105,6 +105,9 @@ func (p *prover) whenAsked(ctx context.Context, s *cluster.Session, do func() er
 	if err := do(); !problem.HasCode(err, string(chat.ProofNeeded)) {
 		return err
 	}
+	if p.flag() == "" { // or a question comes without a reason
+		s.Note("first confirm that it is you, %s", s.Profile.Device.Account)
+	}
 	c := cluster.Login{Proof: p.proof}
 	password, err := p.orBrowser(ctx, s, &c.Proof)
 	if err == nil {

@@ -58,7 +58,7 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 		}
 		if b.UID == s.Profile.Device.UID {
 			p := problem.Refusal(0, string(chat.Yourself), problem.Details{Name: name}).Local()
-			p.Hint = "another administrator can do it"
+			p.Hint = "another administrator can do it. If you are the only one, appoint your successor first: parley user role NAME admin"
 			return cluster.Plan{}, p
 		}
 		cmd := o.Command(b)
