@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"time"
 
 	"filippo.io/age"
 
@@ -107,7 +106,6 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	says(t, cli.ExitNo, "needs --identity FILE", "files", "import", dir, "--data", data)
 
 	servertest.GiveCredentials(t, data, servertest.BucketSecret)
-	time.Sleep(time.Second) // a backup is named by its second, and two folders with the same newest name are taken for one
 	a.restartWith("--backups", url)
 	a.until(0, " --former-folders", "status")
 	says(t, cli.ExitOK, "deleted "+dir, "backup", "delete", "--former-folders", "--yes", "--data", data)

@@ -144,7 +144,9 @@ func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, 
 	}
 	f.findLeftovers(ctx, plan.recipient != "")
 	b := f.newestGood(time.Now())
-	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool { return b != nil && former.find(b.name) != nil }) // it may be f by another name
+	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool { // it may be f by another name
+		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
+	})
 	if d.yes && (b == nil || *d.kinds[unencrypted] && f.plain[b.name]) {
 		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"), "parleyd status says why. Try again after the next backup")
 	}

@@ -1,9 +1,11 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -141,7 +143,9 @@ func formerFolders(ctx context.Context, data string, home *realnet.Home, plan Ba
 			}
 			continue
 		}
-		inUse := func(b *backupFile) bool { return b.name == plan.last || b.prefix == f.prefix && b.name > plan.last }
+		inUse := func(b *backupFile) bool {
+			return (b.name == plan.last || b.prefix == f.prefix && b.name > plan.last) && !f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
+		}
 		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // it is the plan's folder by another name
 			continue
 		}
@@ -150,6 +154,23 @@ func formerFolders(ctx context.Context, data string, home *realnet.Home, plan Ba
 		folders = append(folders, f)
 	}
 	return folders, unlisted
+}
+
+// differsFrom reports whether two folders certainly have different backups under a name, as when both were made in one second.
+// Paths and inodes cannot tell that, because one folder may be mounted twice. But each backup begins with a random key.
+func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, name string) bool {
+	var starts [2][]byte
+	for i, folder := range []*backupFolder{f, other} {
+		r, err := folder.Place().Get(ctx, name)
+		if err != nil {
+			return false
+		}
+		starts[i], err = io.ReadAll(io.LimitReader(r, 16<<10))
+		if errors.Join(err, r.Close()) != nil {
+			return false
+		}
+	}
+	return !bytes.Equal(starts[0], starts[1])
 }
 
 // watchFormerFolders keeps LeftoverBackups up to date. It runs beside the scheduler, so an old disk that hangs delays no backup.

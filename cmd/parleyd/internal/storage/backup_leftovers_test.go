@@ -130,6 +130,19 @@ func TestFormerFolderIsNotThePresentOne(t *testing.T) {
 	}
 }
 
+// Two folders are not taken for one because their newest backups were made in the same second.
+func TestFormerFolderWithABackupOfTheSameSecond(t *testing.T) {
+	t.Parallel()
+	for _, n := range []*nights{newNights(t), newBucketNights(t).nights} {
+		former := t.TempDir()
+		n.must(rememberFormerFolder(n.data, former))
+		n.write(filepath.Join(former, n.plan.last), n.home, n.clock, 4711)
+		if folders, _ := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != 1 || len(folders[0].leftovers) != 1 {
+			t.Errorf("beside %s, the former folders are %v", n.plan.Dir, folders)
+		}
+	}
+}
+
 // backup delete --renamed spares the files of other clusters and programs. --unencrypted names the unencrypted backups that it leaves.
 func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	t.Parallel()
