@@ -76,7 +76,7 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	if !stored && !strings.Contains(string(list), want) { // on a busy machine its row may have been stored before the end
 		want = fmt.Sprintf("entry %d of the log", entries[16])
 	}
-	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) {
+	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) || !strings.Contains(stderr, "a second factor") {
 		t.Errorf("the list of what is missing: %v\n%s\nsaid was:\n%s", err, list, stderr)
 	}
 	if after := contents(t, s.dirs[0]); !maps.Equal(before, after) {

@@ -134,7 +134,7 @@ func TestAnotherUsersDirectory(t *testing.T) {
 // A mount point is filled, a disk that can only be read still gives a backup, and what cannot be is refused with a remedy.
 func TestDirectoriesOfAllKinds(t *testing.T) {
 	tier.Nightly(t, "disks")
-	disk := smallDisk(t, "8m")
+	disk := proctest.SmallDisk(t, "8m")
 	if err := os.Mkdir(filepath.Join(disk, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 	says(t, cli.ExitConfig, "is a file, not a directory", "backup", "restore", file, "--name", "n1", "--data", filepath.Join(file, "n1"))
 	says(t, cli.ExitConfig, "is a file, not a directory", "serve", "--data", file)
 
-	tiny := smallDisk(t, "64k")
+	tiny := proctest.SmallDisk(t, "64k")
 	says(t, cli.ExitDisk, "make room there", "init", "--name", "n1", "--data", filepath.Join(tiny, "n1"))
 	says(t, cli.ExitDisk, "make room there", "backup", "restore", file, "--name", "n1", "--data", tiny)
 	nothingIn(t, tiny)

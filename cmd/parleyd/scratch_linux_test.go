@@ -16,21 +16,6 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// smallDisk mounts a disk of so many bytes, as tmpfs has it: "1m".
-func smallDisk(t *testing.T, size string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		tier.Lacks(t, "root, to mount a small disk: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
 // nothingIn demands that a directory is empty.
 func nothingIn(t *testing.T, dir string) {
 	t.Helper()
@@ -44,7 +29,7 @@ func nothingIn(t *testing.T, dir string) {
 func TestScratchWithoutRoom(t *testing.T) {
 	tier.Nightly(t, "disks")
 	s := found(t, 1)
-	tiny, roomy := smallDisk(t, "64k"), t.TempDir()
+	tiny, roomy := proctest.SmallDisk(t, "64k"), t.TempDir()
 	t.Setenv("TMPDIR", tiny)
 	file := filepath.Join(roomy, "b")
 	says(t, cli.ExitOK, "", "backup", "create", file, "--data", s.dirs[0])

@@ -189,6 +189,10 @@ func (r *run) askFirst() error {
 		}
 	}
 	grave := len(lines) > 0
+	if !r.updates() && slices.ContainsFunc(r.targets, func(t *target) bool { return t.later }) {
+		lines = append(lines, "Below feature level 8, new messages go into separate rooms. To continue the imported conversations instead, run parleyd upgrade first")
+		r.report.adapt("room", "%s", lines[len(lines)-1])
+	}
 	if r.report.Changes.Export == OtherWorkspace {
 		lines = append(lines, "The export is of another workspace than the one imported before. Its people will be able to read all public rooms")
 	}

@@ -159,6 +159,9 @@ func newInviteServer(io cli.Stdio) *cobra.Command {
 			}
 			return askToChange(cmd.Context(), data, func(ctx context.Context) error {
 				token, err := realnet.InviteServer(ctx, data, old)
+				if err == nil {
+					defer remindOfSecret(ctx, io.Err, data)
+				}
 				if err == nil && tokenFile != "" {
 					return setup.WriteToken(io, tokenFile, token)
 				} else if err == nil {

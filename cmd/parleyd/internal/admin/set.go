@@ -84,6 +84,9 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if set.Name == backupcrypt.Setting {
 		defer f.tellOfEncryption(io, set.Value)
 	}
+	if set == (chat.Set{Name: "company-sign-in", Value: "required"}) {
+		defer warnOfUnlinked(ctx, io.Err, f.data)
+	}
 	if f.json {
 		return f.show(ctx, io, []string{set.Name})
 	}

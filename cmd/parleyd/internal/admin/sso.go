@@ -135,7 +135,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 			return err
 		}
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", ssoIsOff+". People who are suspended, or whose sign-in the provider had ended, get no link")
+	fmt.Fprintln(f.io.Err, "parleyd:", ssoIsOff+cli.Either(p.Issuer == "" && len(lockedOut) == 0, "", ". People who are suspended, or whose sign-in the provider had ended, get no link"))
 	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 { // somebody may have signed in during the question
 		return err
 	}

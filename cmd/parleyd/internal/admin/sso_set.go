@@ -102,10 +102,18 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 			return fmt.Errorf("the provider is set, but this server has not stored the client secret: %w", err)
 		}
 	}
-	if err := f.show(ctx); err != nil || !isNew {
+	if err := f.show(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(f.io.Err, "\nOn each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n", cli.DirOf(f.data).Command("parleyd sso test"))
+	if admitsWithoutInvite(p) && (p.Issuer != old.Issuer || !admitsWithoutInvite(old)) {
+		warnOfSecondAccounts(ctx, f.io.Err, f.data)
+	}
+	if secret != "" {
+		fmt.Fprintln(f.io.Err, "\nThis server has stored the client secret.")
+	}
+	if isNew {
+		fmt.Fprintf(f.io.Err, "On each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n", cli.DirOf(f.data).Command("parleyd sso test"))
+	}
 	return nil
 }
 

@@ -93,6 +93,9 @@ func (f *ssoFlags) printVerdict(v *wire.TrialVerdict) {
 		fmt.Fprintln(f.io.Out, "note:", cli.OneLine(doubt))
 	}
 	fmt.Fprintln(f.io.Out, "verdict:", describeVerdict(v))
+	if v.GetNew() && v.GetCode() == "" {
+		fmt.Fprintln(f.io.Err, "If this person has an account already, they must link it first: in the page under Settings, Signing in")
+	}
 }
 
 func describeVerdict(v *wire.TrialVerdict) string {

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
 	"parley/realnet"
 )
 
@@ -36,12 +38,20 @@ func upgrade(ctx context.Context, io cli.Stdio, data string) error {
 	if _, err := realnet.LoadHome(data); err != nil {
 		return cli.ExplainDataError(data, err)
 	}
+	before := status.AskOwn(ctx, data).GetLevel()
 	return cli.AskServer(ctx, data, func(ctx context.Context) error {
 		level, err := realnet.UpgradeCluster(ctx, data)
-		if err == nil {
-			fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
+		if before < uint32(chat.Teams) {
 			fmt.Fprintln(io.Err, upgradeErases)
 		}
-		return err
+		if level < uint32(chat.NewestLevel) {
+			fmt.Fprintf(io.Err, "warning: level %d is not in force, because this server still runs an older version. "+
+				"Restart each server with this version, and give the command again\n", chat.NewestLevel)
+		}
+		return nil
 	})
 }

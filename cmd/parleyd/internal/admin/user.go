@@ -20,6 +20,7 @@ import (
 	"parley/cmd/internal/invites"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	lin "parley/linearizability"
 	"parley/linearizability/transcribe"
@@ -196,13 +197,25 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 		return err
 	}
 	if set.Admin {
-		return f.report(cli.Operate(ctx, f.data, set), args[0], "has the role admin")
+		return f.appoint(ctx, set)
 	}
 	err := f.change(ctx, set, departure.Demotion, args[0], "has the role "+args[1])
 	if err == nil && set.Guest {
 		fmt.Fprintln(f.io.Err, "parleyd:", overview.GuestNote(args[0]))
 	}
 	return err
+}
+
+// appoint makes an administrator. The cluster tells each warning once, so the operator must pass the open ones on.
+func (f *userFlags) appoint(ctx context.Context, set chat.SetRole) error {
+	if err := f.report(cli.Operate(ctx, f.data, set), set.Name, "has the role admin"); err != nil {
+		return err
+	}
+	if open := len(status.AskOwn(ctx, f.data).GetToldWarnings()); open > 0 {
+		fmt.Fprintf(f.io.Err, "parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
+			overview.Count(open, "open warning"), set.Name, f.command("status"))
+	}
+	return nil
 }
 
 // confirmNamesake warns if a name was another account's before, and asks a person at a terminal whether to go on.

@@ -61,7 +61,7 @@ func (d ServerDir) frozenRemedy() string {
 
 // dataCommand matches a command that works on an existing directory with its flags and placeholders, and then the words that
 // show it to be meant for another server.
-var dataCommand = regexp.MustCompile(`(?:` + AsService + `)?(parleyd (?:status|members(?: remove)?|set|upgrade|retention(?: general)?|domain(?: set| off| renew)?|user [a-z]+|room list|files(?: lost| import| bucket)?|invite(?: server| list| revoke)?|` +
+var dataCommand = regexp.MustCompile(`(?:` + AsService + `)?(parleyd (?:status|members(?: remove)?|set|upgrade|retention(?: general)?|domain(?: set| off| renew)?|user [a-z][a-z-]*|sso (?:set|test|off)|bot (?:list|token [\w.-]+)|room list|files(?: lost| import| bucket)?|invite(?: server| list| revoke)?|` +
 	`verify|condemn|confirm-restore|backup create (?:\\'|'[^']*'|,\S|[^\s,])+)(?: (?:--[a-z-]+|[A-Z_]+\b|n\d+\b))*)( on | there\b)?`)
 
 // otherTarget matches the flags with which a command needs no directory from us.

@@ -87,7 +87,7 @@ func ExplainRefused(err *realnet.RefusedError) error {
 	case chat.NoProvider:
 		return &Error{ExitNo, explainedRefusal{err, "company sign-in is off"}, "parleyd sso set --help says how to turn it on"}
 	case chat.LinkNeeded:
-		return explainedRefusal{err, "company sign-in can be required only after an administrator has used it"}
+		return explainedRefusal{err, "company sign-in can be required only after an administrator has used it. One links their account in the page, under Settings, Signing in"}
 	case chat.NoPasswords:
 		return errors.New("this cluster has no passwords: its auth is open")
 	case chat.TooManyInvites:

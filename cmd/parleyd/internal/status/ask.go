@@ -113,3 +113,19 @@ func FirstAnswer(ctx context.Context, keys realnet.ClusterKeys, servers []string
 	}
 	return ""
 }
+
+// AskOwn returns the status of the server in data, or nil if none comes soon. It is for advice that a command can do without.
+func AskOwn(ctx context.Context, data string) *wire.StatusReply {
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return nil
+	}
+	keys, err := realnet.ReadKeys(data)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	status, _ := keys.AskStatus(ctx, home.Address(home.ID))
+	return status
+}

@@ -290,7 +290,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 		add("data", fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
 	}
 	for i, warning := range m.Warnings {
-		switch text := m.ID + ": " + warning; {
+		switch text := cli.Either(strings.HasPrefix(warning, m.ID+" "), "", m.ID+": ") + warning; {
 		case i >= len(m.warningTopics):
 			add(subject(warning), text)
 		case strings.HasPrefix(m.warningTopics[i], "cluster "): // one server reports it for all, and another may take over

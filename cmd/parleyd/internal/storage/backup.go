@@ -314,6 +314,10 @@ func DirSize(data string) (n int64) {
 
 // openBackup opens a backup, which people know by name, and checks it. What is returned with it closes the file.
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
+	if info, err := os.Stat(file); err == nil && info.IsDir() {
+		hint, _ := newestBackups(ctx, backupDirectory(file)) // the error is clear without them
+		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, and not a backup: nothing was changed", name), cmp.Or(hint, "name the backup's file"))
+	}
 	plain, f, err := openDecrypted(ctx, file, name)
 	if err != nil {
 		return nil, nil, err
@@ -483,6 +487,7 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 				}
 				fmt.Fprintf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
 				reportErasedSince(io.Err, dir, b)
+				reportAccessSince(io.Err, dir, b)
 				if f.withoutFiles {
 					reportLeftOut(io.Err, dir, b)
 				}
@@ -528,6 +533,15 @@ func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
 	if hasRows(b, "retention") {
 		fmt.Fprintf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
 			"This shows it then: %s\n", cli.DirOf(dir).Command("parleyd retention"))
+	}
+}
+
+// reportAccessSince says who can sign in to a restored cluster, and what company sign-in lacks there.
+func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
+	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
+		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n", cli.DirOf(dir).Command("parleyd user list"))
+	if hasRows(b, "provider") {
+		fmt.Fprintf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n", cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))
 	}
 }
 

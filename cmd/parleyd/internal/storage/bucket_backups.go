@@ -124,25 +124,34 @@ func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string)
 
 // nameABackup fails, and lists the newest backups of a folder. It chooses none: all founders must begin with the same.
 func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
-	entries, err := backupBucket{bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data))}.entries(ctx)
+	hint, err := newestBackups(ctx, backupBucket{bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data))})
 	if err != nil {
 		return err
 	}
+	if hint == "" {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder), "give the URL that --backups had, with its prefix")
+	}
+	return cli.Fail(cli.ExitUsage, why, hint)
+}
+
+// newestBackups is a hint for somebody who has named a folder in place of a backup. It is empty if there is no scheduled one.
+func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
+	entries, err := folder.entries(ctx)
 	var found [][]string // the parts of names: see backupName
 	for _, e := range entries {
 		if parts := backupName.FindStringSubmatch(e.Name()); parts != nil {
 			found = append(found, parts)
 		}
 	}
-	if len(found) == 0 {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder), "give the URL that --backups had, with its prefix")
+	if err != nil || len(found) == 0 {
+		return "", err
 	}
 	slices.SortStableFunc(found, func(a, b []string) int { return strings.Compare(b[3], a[3]) })
 	hint := fmt.Sprintf("name one. These are the newest of %d:", len(found))
 	for _, parts := range found[:min(len(found), 10)] {
-		hint += "\n  " + shell.Path(folder.Join(parts[0]).String())
+		hint += "\n  " + shell.Path(folder.path(parts[0]))
 	}
-	return cli.Fail(cli.ExitUsage, why, hint)
+	return hint, nil
 }
 
 // backupBucket is the backupStorage of a folder in a bucket.

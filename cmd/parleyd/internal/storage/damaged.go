@@ -11,6 +11,10 @@ import (
 	"parley/realnet/progress"
 )
 
+// checkAfterLoss follows a list of what is missing. Nothing refers to these rows, so their loss cannot be noticed.
+const checkAfterLoss = "A guest's role, a second factor, company sign-in or backup-recipient can be lost without being listed.\n" +
+	"In the new cluster, check them with parleyd user list, parleyd sso and parleyd set.\n"
+
 // missingFile lists what is not in a backup of a damaged server.
 func missingFile(file string) string { return file + ".missing.txt" }
 
@@ -39,7 +43,7 @@ func (c *creation) report(std cli.Stdio, file string) error {
 		fmt.Fprintln(std.Err, "nothing is known to be missing")
 		return nil
 	}
-	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") + "\n"
+	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") + "\n\n" + checkAfterLoss
 	fmt.Fprint(std.Err, text)
 	if file == "-" {
 		return nil

@@ -90,6 +90,7 @@ func (r *recovery) advice() string {
 		return ""
 	}
 	return "never start the old servers again: until they meet the new cluster, devices that have not seen it would go on with them\n" +
+		"repeat any offboarding, suspension, sign-out or erasure that only the lost servers had\n" +
 		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
 }
 
@@ -246,6 +247,9 @@ func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.
 	return realnet.ReadDamaged(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
 		for _, what := range missing {
 			fmt.Fprintf(&r.report, "missing, or not certain: %s\n", what)
+		}
+		if len(missing) > 0 {
+			r.report.WriteString(checkAfterLoss)
 		}
 		return take(w)
 	})
