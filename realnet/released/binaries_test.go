@@ -103,6 +103,8 @@ type servers struct {
 	addresses []string
 	started   []*proctest.Process // the latest of each server
 	stopped   []bool              // by the test
+
+	expectedError string // the beginning of one that the test causes
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {
@@ -173,7 +175,14 @@ func (s *servers) end(i int, signal syscall.Signal) int {
 // then all hold the same again.
 func (s *servers) checkLogs() {
 	for i, p := range s.started {
-		if p != nil && strings.Contains(s.log(i), "level=ERROR") {
+		if p == nil {
+			continue
+		}
+		log := s.log(i)
+		if s.expectedError != "" {
+			log = strings.ReplaceAll(log, `level=ERROR msg="`+s.expectedError, "")
+		}
+		if strings.Contains(log, "level=ERROR") {
 			s.t.Errorf("%s has met an error:\n%s", filepath.Base(s.dirs[i]), p.Log.Tail())
 		}
 	}

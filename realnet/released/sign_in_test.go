@@ -73,11 +73,17 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 
 // companyProof turns company sign-in on, and gives what a browser brings back from the provider.
 func companyProof(t *testing.T, dir, name string) string {
-	provider, proof := oidctest.Start(), openid.NewProof()
+	provider := oidctest.Start()
 	t.Cleanup(provider.Close)
 	provider.Add(name, nil)
 	today.operate(t, "sso", "set", "--data", dir, "--issuer", provider.Issuer, "--client-id", oidctest.ClientID,
 		"--client-secret-file", newFile(t, "secret", oidctest.ClientSecret), "--url", "http://localhost")
+	return proofFrom(t, provider, dir, name)
+}
+
+// proofFrom signs in at the provider that the server in dir uses.
+func proofFrom(t *testing.T, provider *oidctest.Provider, dir, name string) string {
+	proof := openid.NewProof()
 	reply, err := realnet.AskProvider(t.Context(), dir, &wire.ProviderRequest{Challenge: proof.Challenge()})
 	check(t, err)
 	proof.Code = provider.Code(reply.GetAddress(), name)
