@@ -38,9 +38,9 @@ func (p *tab) roundTrip(word string, except ...string) {
 	p.until("held.some((f) => f.text.includes($[0])) && (held = held.filter((f) => $[1]?.some((w) => f.text.includes(w)) || f.send()))", word, except)
 }
 
-// A return visit shows its messages after three round trips, and the first of them runs while the scripts load.
+// A return visit shows its messages after two round trips, and the first of them runs while the scripts load.
 // A tap on a notification needs no more, and neither does a draft in a thread.
-func TestReturnVisitTakesThreeRoundTrips(t *testing.T) {
+func TestReturnVisitTakesTwoRoundTrips(t *testing.T) {
 	c := startCluster(t, 1)
 	url := c.pageOf(1)
 	ada, bob := open(t, url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
@@ -56,7 +56,6 @@ func TestReturnVisitTakesThreeRoundTrips(t *testing.T) {
 	} {
 		p := ada.returnTo(url + address)
 		p.roundTrip("whoami")
-		p.roundTrip(`"latest"`)
 		p.sees(".body", text)
 		p.is("requests.slice(0, 2).join() === 'early session,early socket' && !requests.includes('late socket') && !Start.early.session")
 		p.is("document.querySelectorAll('[integrity]:not([href*=parts])').length <= 7")
@@ -64,6 +63,33 @@ func TestReturnVisitTakesThreeRoundTrips(t *testing.T) {
 		p.is("Object.keys(await import('/lib/dom.js')).filter((name) => Object.hasOwn(window, name)).join() === 'confirm'")
 		check(t, p.window.navigate("about:blank"))
 	}
+}
+
+// A visit that opens far from the end needs no third round trip either. A text that is taken back after the early answer is never shown.
+func TestReturnVisitAsksForMessagesEarly(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	url := c.pageOf(1)
+	ada, bob := open(t, url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	ada.click("Details") // so she reads nothing
+	ada.sees(".check", "Mute")
+	last := bob.fill("#general", 80)
+	ada.until("(await import('/lib/state.js')).state.open.last === $[0]", last.Seq)
+	check(t, ada.window.navigate("about:blank"))
+	p := ada.returnTo(url)
+	p.roundTrip("whoami")
+	p.sees(".new + article", "message 1")
+	check(t, p.window.navigate("about:blank"))
+
+	p = ada.returnTo(fmt.Sprintf("%s/#/c/%d/%d", url, last.Conversation, last.Seq-1))
+	p.roundTrip("whoami", "listConversations", "history")
+	p.isOnline(true)
+	p.roundTrip("history", "listConversations")
+	p.until("answers.includes('message 80') && answers.includes('message 60')")
+	bob.takeBack(last)
+	p.until("answers.includes('EVENT_KIND_EDIT')")
+	p.until("held.splice(0).forEach((f) => f.send()), texts('.body').includes('message 79')")
+	p.is("!texts('.body').includes('message 80')")
 }
 
 func (p *tab) uid() int { return value[int](p, "(await importFile('lib/state.js')).state.me.uid") }

@@ -43,7 +43,7 @@ const keyOf = (name, root) => (root ? `${name} ${root}` : `${name}`);
 
 /**
  * placeFor tells where to open c, or its thread root. It is undefined if seq decides, and null at the end, where unread messages decide.
- * @param {Conversation} c @param {number} root @param {number | undefined} seq @param {string} visit
+ * @param {{id: number}} c @param {number} root @param {number | undefined} seq @param {string} visit
  */
 export function placeFor(c, root, seq, visit) {
   const all = places();

@@ -13,6 +13,7 @@ import { askAhead, askNow } from '../net/connection.js';
 import { Composer } from './composer.js';
 import { findConversation, findPerson, joined, linkTo } from './conversations.js';
 import { noteRoot } from './drafts.js';
+import { askForFirstMessages } from './first_messages.js';
 import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
 import { groupOf, headingOf, onPeople, personOf } from './people.js';
 import { THREADS, address, beginVisit, goTo } from './places.js';
@@ -169,6 +170,7 @@ on('returning', () => {
   const [, id, root, seq] = Array.from(address().match(CONVERSATION) ?? [], Number);
   if (root) threading().catch(() => {}); // find tries again
   else if (seq) askAhead(messageQuery(id, seq));
+  if (id || !address()) askForFirstMessages(id || Number(stored('open')), root, seq || undefined);
 });
 
 onPeople(() => state.open && renderTitle(state.open));

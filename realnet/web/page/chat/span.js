@@ -30,10 +30,13 @@ export const firstOf = (c, root) => Math.max(c.first, root);
 /** @param {number} from @returns {Span} */
 export const emptySpan = (from) => ({ messages: [], from, to: from - 1 });
 
+/** @param {number} conversation @param {number} root @param {Range} range */
+export const spanQuery = (conversation, root, range) => ({ history: { conversation, ...range, ...(root ? { root } : knowsLevel7() && { withoutReplies: true }) } });
+
 /** @param {Conversation} c @param {number} root @param {Range} range @returns {Promise<Span>} */
 export async function fetchSpan(c, root, range) {
   const knowsThreads = knowsLevel7();
-  const { thread } = await ask({ history: { conversation: c.id, ...range, ...(root ? { root } : knowsThreads && { withoutReplies: true }) } });
+  const { thread } = await ask(spanQuery(c.id, root, range));
   if (knowsThreads !== knowsLevel7()) return fetchSpan(c, root, range); // a server of another version has answered
   const all = threadMessages(thread);
   for (const m of all) takeActivity(m, true);

@@ -122,10 +122,7 @@ export class Timeline {
 
   /** @param {number} seq */
   async #fetchAround(seq) {
-    const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;
-    if (seq > this.#conversation.last - limit / 2) return this.#fetch({ latest: true, limit });
-    const [before, rest] = await Promise.all([
-      seq > this.#first() && this.#fetch({ before: seq, limit: BEFORE }), this.#fetch({ after: seq - 1, limit: Math.max(limit - BEFORE, STEP) })]);
+    const [rest, before] = await Promise.all(rangesAround(seq, this.#first(), this.#conversation.last).map((range) => this.#fetch(range)));
     return before && rest ? join(before, rest) : rest;
   }
 
@@ -460,6 +457,16 @@ export class Timeline {
     const m = this.#scroller.lastVisible();
     Promise.all([this.#root || findConversation(c.id), m && this.#reread({ before: m.seq + 1, limit: STEP })]).catch(() => {});
   }
+}
+
+/**
+ * rangesAround is what a timeline asks for to open at seq: the page that has seq, and perhaps one before it.
+ * @param {number} seq @param {number} first @param {number} last @returns {Range[]}
+ */
+export function rangesAround(seq, first, last) {
+  const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;
+  if (seq > last - limit / 2) return [{ latest: true, limit }];
+  return [{ after: seq - 1, limit: Math.max(limit - BEFORE, STEP) }, ...seq > first ? [{ before: seq, limit: BEFORE }] : []];
 }
 
 /** @param {Span} span @param {number} seq */

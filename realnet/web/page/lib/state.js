@@ -103,11 +103,14 @@ function forget(storage, prefix) {
 
 // forgetDrafts is for signing out. Only the choices about notifications stay.
 export function forgetDrafts() {
-  for (const prefix of ['draft ', 'target ']) forget(localStorage, prefix);
+  for (const prefix of ['draft ', 'target ', 'open at']) forget(localStorage, prefix);
   forget(sessionStorage, '');
 }
 
-on('ended', () => forget(sessionStorage, ''));
+on('ended', () => {
+  forget(localStorage, 'open at');
+  forget(sessionStorage, '');
+});
 
 // A tab that slept while another account signed in has not heard of the end of the last one.
 on('online', () => {

@@ -90,6 +90,7 @@ const calls = new Map();
 let held = null;
 /** @type {Map<string, Promise<Received.Reply>>} the calls of askAhead, by their query as JSON */
 const ahead = new Map();
+let pushedIndex = 0; // the position of the last event or erasure that the feed has brought
 
 /** takeEarlySocket gives the socket of start.js, if that leads to the same place. @param {string} url */
 function takeEarlySocket(url) {
@@ -255,13 +256,17 @@ export function askAhead(query) {
 // forgetAhead drops the answers that the start has not used, because they grow old.
 export const forgetAhead = () => ahead.clear();
 
-/** callOrTake refuses an answer from before the feed began, because nothing would tell what has changed in between. @param {Sent.Call} query */
+/**
+ * callOrTake refuses an answer from before the feed began, because nothing would tell what has changed in between.
+ * Messages must also be as new as the last event: no timeline was open to note an edit or an erasure.
+ * @param {Sent.Call} query
+ */
 async function callOrTake(query) {
   const key = JSON.stringify(query);
   const asked = ahead.get(key);
   ahead.delete(key);
   const reply = asked && await asked;
-  return reply && reply.index >= feed.since ? reply : call(query);
+  return reply && reply.index >= Math.max(feed.since, query.history ? pushedIndex : 0) ? reply : call(query);
 }
 
 /**
@@ -322,6 +327,7 @@ function takePushes(pushes) {
   /** @type {Map<number, number>} */
   const marks = new Map();
   for (const push of pushes) {
+    if (push.event || push.erased) pushedIndex = Math.max(pushedIndex, push.index || Infinity);
     if (push.read) emit('summary', push.read, push.index);
     if (push.activity) emit('activity', push.activity);
     if (push.notifyChanged) emit('notifyChanged');
