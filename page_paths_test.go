@@ -20,7 +20,7 @@ func missingPageFiles(text string) (missing []string) {
 			continue
 		}
 		for _, m := range pagePath.FindAllStringSubmatch(line, -1) {
-			if _, err := os.Stat("realnet/web/page/" + m[1] + m[2]); err != nil {
+			if _, err := os.Stat("realnet/web/page/" + m[1] + m[2]); err != nil && m[1]+m[2] != "parts/shared/exports.js" { // the server writes that one
 				missing = append(missing, m[1]+m[2])
 			}
 		}

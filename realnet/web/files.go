@@ -98,7 +98,7 @@ func linkPage(sources map[string]string) pageVersion {
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
-	index, imports, preloads, onDemand := sources["index.html"], map[string]string{}, "", ""
+	index, imports, onDemand := sources["index.html"], map[string]string{}, ""
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		text, plain, versioned := sources[name], "/"+name, versionsPath+version+"/"+name
 		if name == "index.html" || name == "start.js" {
@@ -116,19 +116,16 @@ func linkPage(sources map[string]string) pageVersion {
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
 		case strings.HasPrefix(name, partsFolder):
 			onDemand += tag
-		case path.Ext(name) == ".js":
-			imports[plain] = versioned
-			preloads += tag
 		}
 	}
 	for _, name := range joined {
-		imports["/"+name] = imports["/"+sharedModule]
+		imports["/"+name] = versionsPath + version + "/" + sharedModule
 	}
 	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /PATH and a relative import are the same module
 	texts["/index.html"] = strings.NewReplacer(
 		"{{version}}", version,
 		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",
-		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>"+preloads,
+		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>",
 		"<!-- on demand -->", onDemand,
 	).Replace(index)
 	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'", hashOf(sources["start.js"]), hashOf(string(importMap)))}

@@ -1,9 +1,10 @@
 package web
 
-// A browser spends more time on fetching fifty modules from its cache than on running them. So the server joins them into one.
+// A browser spends more time on fetching fifty modules from its cache than on running them. So the server joins them into one file.
+// That is a classic script, because Chromium compiles a module from the worker's cache anew at each visit.
 //
 // Each module becomes a function that returns its exports. These share one scope, so imports need no code. That works for modules
-// without cycles whose exports have unique names, and which rename none. TestSharedModule and TestPageImports check that.
+// without cycles whose exports are constants with unique names, and which rename none. TestSharedModule and TestPageImports check that.
 
 import (
 	"fmt"
@@ -14,29 +15,41 @@ import (
 	"strings"
 )
 
-// sharedModule has all modules of the first visit but entryModules.
-const sharedModule = "shared.js"
+const (
+	sharedScript = "shared.js"                       // has all modules of the first visit but entryModules, and puts their exports into window.Shared
+	sharedModule = partsFolder + "shared/exports.js" // exports these again, for the parts
+
+	// The first line makes V8 compile all functions at once. Its code cache would otherwise lack those that draw the messages.
+	sharedBegin = "//# allFunctionsCalledOnLoad\nwindow.Shared = (function (Shared) { 'use strict';\n"
+	sharedEnd   = "return Shared; })({});\n"
+
+	// needShared stops a module if sharedScript has failed. page/start.js says why.
+	needShared = "if (!window.Shared) await new Promise(() => {}); "
+)
 
 // entryModules are those that index.html runs. Only they may await at their top level.
 var entryModules = []string{"main.js", "chat/update.js"}
 
 var (
-	// importStatement also matches a list of exports. Its group is the path, if there is one.
-	importStatement   = regexp.MustCompile(`(?m)^(?:import|export) (?:\{[\w\s,$]*\})?(?: from )?(?:'([^']+)')?;$`)
-	exportDeclaration = regexp.MustCompile(`(?m)^export (const|let|class|function|async function) ([\w$]+)`)
+	// importStatement also matches a list of exports. Its groups are the names and the path. Either may be empty.
+	importStatement   = regexp.MustCompile(`(?m)^(?:import|export) (?:\{([\w\s,$]*)\})?(?: from )?(?:'([^']+)')?;$`)
+	exportDeclaration = regexp.MustCompile(`(?m)^export (const|class|function|async function) ([\w$]+)`)
 )
 
-// joinModules replaces all that entryModules import by sharedModule, and returns the paths of these. sources have no comments.
+// joinModules replaces all that entryModules import by sharedScript and sharedModule, and returns the paths of these. sources have no comments.
 func joinModules(sources map[string]string) []string {
-	var shared strings.Builder
+	var code strings.Builder
+	var exports []string
 	joined := map[string]bool{}
 	var addImports func(name string)
 	addImports = func(name string) { // in the order in which a browser would run them
 		for _, m := range importStatement.FindAllStringSubmatch(sources[name], -1) {
-			if target := path.Join(path.Dir(name), m[1]); m[1] != "" && !joined[target] {
+			if target := path.Join(path.Dir(name), m[2]); m[2] != "" && !joined[target] {
 				joined[target] = true
 				addImports(target)
-				shared.WriteString(asFunction(target, sources[target]))
+				function, names := asFunction(target, sources[target])
+				code.WriteString(function)
+				exports = append(exports, names...)
 				delete(sources, target)
 			}
 		}
@@ -45,34 +58,43 @@ func joinModules(sources map[string]string) []string {
 		addImports(name)
 	}
 	for name, text := range sources {
-		sources[name] = importStatement.ReplaceAllStringFunc(text, func(statement string) string {
-			from := importStatement.FindStringSubmatch(statement)[1]
-			if !joined[path.Join(path.Dir(name), from)] {
-				return statement
-			}
-			return strings.Replace(statement, from, "./"+strings.Repeat("../", strings.Count(name, "/"))+sharedModule, 1)
-		})
+		sources[name] = importShared(name, text, joined)
 	}
-	sources[sharedModule] = shared.String()
+	sources[sharedScript] = sharedBegin + code.String() + sharedEnd
+	sources[sharedModule] = fmt.Sprintf("export const {%s} = Shared;\n", strings.Join(exports, ","))
 	return slices.Sorted(maps.Keys(joined))
 }
 
-// asFunction keeps the lines of a module, below one that names it. A variable is declared outside, so that importers see it change.
-func asFunction(name, source string) string {
-	var variables, constants []string
+// importShared rewrites a file's imports of joined modules. entryModules read Shared, so the page starts without sharedModule.
+func importShared(name, source string, joined map[string]bool) string {
+	isEntry := slices.Contains(entryModules, name)
+	source = importStatement.ReplaceAllStringFunc(source, func(statement string) string {
+		m := importStatement.FindStringSubmatch(statement)
+		switch names, from := m[1], m[2]; {
+		case !joined[path.Join(path.Dir(name), from)]:
+			return statement
+		case isEntry:
+			return "const {" + names + "} = Shared;"
+		default:
+			return strings.Replace(statement, from, strings.Repeat("../", strings.Count(name, "/"))+sharedModule, 1)
+		}
+	})
+	if isEntry {
+		return needShared + source
+	}
+	return source
+}
+
+// asFunction keeps the lines of a module, below one that names it.
+func asFunction(name, source string) (function string, exports []string) {
 	source = strings.ReplaceAll(source, "import('../"+partsFolder, "import('./"+partsFolder)
 	source = importStatement.ReplaceAllStringFunc(source, func(statement string) string {
 		return strings.Repeat("\n", strings.Count(statement, "\n"))
 	})
 	source = exportDeclaration.ReplaceAllStringFunc(source, func(declaration string) string {
 		m := exportDeclaration.FindStringSubmatch(declaration)
-		if m[1] == "let" {
-			variables = append(variables, declaration+"; ")
-			return m[2]
-		}
-		constants = append(constants, m[2])
+		exports = append(exports, m[2])
 		return m[1] + " " + m[2]
 	})
-	return fmt.Sprintf("%sexport const {%s} = (function () { // %s\n%sreturn {%[2]s}; })();\n",
-		strings.Join(variables, ""), strings.Join(constants, ","), name, source)
+	return fmt.Sprintf("const {%s} = Object.assign(Shared, (function () { // %s\n%sreturn {%[1]s}; })());\n", strings.Join(exports, ","), name, source), exports
 }

@@ -12,16 +12,17 @@ import (
 // Modules are joined in the order of their imports, and other files import from the result.
 func TestJoinModules(t *testing.T) {
 	sources := map[string]string{
-		"main.js":            "import './chat/row.js';\n",
+		"main.js":            "import { p } from './chat/row.js';\n",
 		"chat/row.js":        "import {\nn } from '../lib/dom.js';\nexport { n };\nexport const p = () => import('../parts/find/find.js');\n",
-		"lib/dom.js":         "export let n = 1;\nexport async function f() {}\n",
+		"lib/dom.js":         "export const n = 1;\nexport async function f() {}\n",
 		"parts/find/find.js": "import { n } from '../../chat/row.js';\nimport './list.js';\n",
 	}
 	want := map[string]string{
-		"main.js":            "import './shared.js';\n",
-		"parts/find/find.js": "import { n } from './../../shared.js';\nimport './list.js';\n",
-		"shared.js": "export let n; export const {f} = (function () { // lib/dom.js\nn = 1;\nasync function f() {}\nreturn {f}; })();\n" +
-			"export const {p} = (function () { // chat/row.js\n\n\n\nconst p = () => import('./parts/find/find.js');\nreturn {p}; })();\n",
+		"main.js":                 needShared + "const { p } = Shared;\n",
+		"parts/find/find.js":      "import { n } from '../../parts/shared/exports.js';\nimport './list.js';\n",
+		"parts/shared/exports.js": "export const {n,f,p} = Shared;\n",
+		"shared.js": sharedBegin + "const {n,f} = Object.assign(Shared, (function () { // lib/dom.js\nconst n = 1;\nasync function f() {}\nreturn {n,f}; })());\n" +
+			"const {p} = Object.assign(Shared, (function () { // chat/row.js\n\n\n\nconst p = () => import('./parts/find/find.js');\nreturn {p}; })());\n" + sharedEnd,
 	}
 	if joinModules(sources); !maps.Equal(sources, want) {
 		t.Errorf("got %q, want %q", sources, want)
@@ -41,11 +42,11 @@ func TestSharedModule(t *testing.T) {
 			}
 			exporters[m[2]] = name
 		}
-		_, body, _ := strings.Cut(asFunction(name, sources[name]), "\n")
+		body, _ := asFunction(name, sources[name])
 		unknown := regexp.MustCompile(`(?m)^(import|export) .*`).FindString(body)
 		renaming := regexp.MustCompile(`(?m)^(import|export) \{[^}]* as .*`).FindString(sources[name])
 		if unknown+renaming != "" {
-			t.Errorf("%s has %q: import plain names, and export one with each declaration", name, unknown+renaming)
+			t.Errorf("%s has %q: import plain names, and export one constant with each declaration", name, unknown+renaming)
 		}
 	}
 }

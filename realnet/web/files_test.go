@@ -36,11 +36,11 @@ func TestPageNamesItsFiles(t *testing.T) {
 	contains(t, v.want(http.StatusOK, "GET", "/main.js", ""), "being upgraded")
 }
 
-// index.html names the files of parts only in its template, so a browser starts without them.
+// index.html links to the files of parts only in its template, so a browser starts without them.
 func TestPartsLoadOnDemand(t *testing.T) {
 	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for at := range thePage().texts {
-		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart || isPart && strings.Contains(first, at) {
+		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart || isPart && strings.Contains(first, at+`" integrity`) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
 		}
 	}

@@ -74,7 +74,7 @@ func (f *fileProxy) edited(edit func([]byte) []byte) http.HandlerFunc {
 		r.Header.Del("If-None-Match")
 		got := httptest.NewRecorder()
 		f.server.ServeHTTP(got, r)
-		for _, name := range []string{"Content-Type", "Content-Security-Policy", "Cache-Control"} {
+		for _, name := range []string{"Content-Type", "Content-Security-Policy", "Cache-Control", "X-Content-Type-Options"} {
 			w.Header().Set(name, got.Header().Get(name))
 		}
 		w.WriteHeader(got.Code)

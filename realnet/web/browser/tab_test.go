@@ -147,7 +147,7 @@ const prelude = `const all = (css) => [...(document.querySelector('dialog[open]'
 	const texts = (css) => all(css).map((e) => e.textContent);
 	const importFile = (path) => {
 		const root = document.querySelector('script[src$="/main.js"]').src, hasFolders = document.querySelector('script[src*="/net/"]');
-		if (hasFolders && !path.startsWith('parts/')) path = 'shared.js';
+		if (hasFolders && !path.startsWith('parts/')) path = 'parts/shared/exports.js';
 		return import(new URL(hasFolders ? path : path.split('/').slice(1).join('_'), root));
 	};`
 

@@ -25,6 +25,7 @@ function addLink(link) {
 /** @param {string} part */
 const linksOf = (part) => [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')]
   .filter((link) => link.getAttribute('href')?.includes(`/parts/${part}/`));
+const sharedLinks = linksOf('shared'); // files_shared.go makes this part, from which all others import
 
 /**
  * loader has all files whole before the browser sees a link to any, because a browser never tries a failed module again.
@@ -33,7 +34,7 @@ const linksOf = (part) => [.../** @type {HTMLTemplateElement} */ ($('on-demand')
 export function loader(part, start) {
   /** @type {Promise<T> | null} */
   let loading = null;
-  const links = linksOf(part);
+  const links = [...sharedLinks, ...linksOf(part)];
   return () => loading ??= Promise.all(links.map(fetchFile)).then(() => Promise.all(links.map(addLink))).then(start).catch((error) => {
     loading = null;
     throw new Error(`${error.message} If trying again does not help, or the servers were upgraded, reload the page.`);

@@ -15,7 +15,6 @@ import { drafts, signs } from './waiting.js';
 
 const LOCK = 'M5 9h10v8H5zM7 9V6a3 3 0 0 1 6 0v3';
 const PENCIL = 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3';
-const { compare } = new Intl.Collator();
 const list = $('lists');
 const tabIcon = /** @type {HTMLLinkElement} */ ($('tab-icon'));
 /** @type {Record<string, Promise<string> | string>} the address of the icon with each mark */
@@ -66,7 +65,7 @@ function renderSection(id, items, hint = '', adder = false) {
 
 function renderList() {
   const all = [...signs.conversations.values()];
-  const byName = (/** @type {Sign} */ { c: a }, /** @type {Sign} */ { c: b }) => Number(a.archived) - Number(b.archived) || compare(a.name, b.name);
+  const byName = (/** @type {Sign} */ { c: a }, /** @type {Sign} */ { c: b }) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name);
   const sections = [all.filter((s) => s.starred).sort(byName), all.filter((s) => !s.starred && isRoom(s.c)).sort(byName),
     all.filter((s) => !s.starred && !isRoom(s.c)).sort((a, b) => b.c.lastIndex - a.c.lastIndex)];
   ordered = sections.flat();

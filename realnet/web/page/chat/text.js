@@ -3,7 +3,7 @@
 /** @import { Block } from './blocks.js' */
 /** @import { Span } from './markup.js' */
 import { RIGHT_TO_LEFT, el } from '../lib/dom.js';
-import { sleep, state } from '../lib/state.js';
+import { on, sleep, state } from '../lib/state.js';
 import { knownServers } from '../net/servers.js';
 import { blocksOf, isBlank } from './blocks.js';
 import { emojiNamed, loadEmoji } from './emoji.js';
@@ -159,15 +159,26 @@ function isolateNames(text) {
 /** fold is for finding names: it leaves out case and accents. @param {string} text */
 export const fold = (text) => text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
 
-const lists = new Intl.ListFormat('en');
+/** @type {Intl.ListFormat | undefined} */
+let lists;
 
 /** listed is "ada, bob, and cy". @param {string[]} names */
-export const listed = (names) => lists.format(names);
+export const listed = (names) => (names.length < 2 ? names.join() : (lists ??= new Intl.ListFormat('en')).format(names));
 
-export const clock = new Intl.DateTimeFormat([], { timeStyle: 'short' }).format;
-export const dateAndTime = new Intl.DateTimeFormat([], { dateStyle: 'medium', timeStyle: 'short' }).format;
-export const day = new Intl.DateTimeFormat([], { dateStyle: 'full' }).format;
-const shortDay = new Intl.DateTimeFormat([], { dateStyle: 'medium' }).format;
+/** @param {Intl.DateTimeFormatOptions} options @returns {(date?: number | Date) => string} */
+function dateFormat(options) {
+  /** @type {Intl.DateTimeFormat | undefined} */
+  let made;
+  return (date) => (made ??= new Intl.DateTimeFormat([], options)).format(date);
+}
+
+export const clock = dateFormat({ timeStyle: 'short' });
+export const dateAndTime = dateFormat({ dateStyle: 'medium', timeStyle: 'short' });
+export const day = dateFormat({ dateStyle: 'full' });
+const shortDay = dateFormat({ dateStyle: 'medium' });
 
 /** when is the time of a date that is today, and otherwise its day. @param {number} date */
 export const when = (date) => (shortDay(date) === shortDay(Date.now()) ? clock(date) : shortDay(date));
+
+// The first use of Intl takes a slow phone over 100 ms, and patterns are compiled at their first use. Both fit into the wait for the first answers.
+on('returning', () => setTimeout(() => renderText(dateAndTime(0) + clock(0) + day(0))));

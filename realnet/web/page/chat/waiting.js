@@ -22,7 +22,7 @@ const threads = new Map();
 /** @type {Set<string>} those of them that a new connection has not confirmed yet */
 let unconfirmed = new Set();
 /** @type {ReturnType<typeof draftPlaces>} */
-export let drafts = [];
+export const drafts = [];
 let timer = 0;
 /** @type {'idle' | 'asking' | 'outdated'} outdated: the facts have changed while it was asking */
 let phase = 'idle';
@@ -31,7 +31,7 @@ let hasListed = false;
 /** @returns {Facts} */
 const facts = () => ({ me: state.me.uid, conversations: joined(), threads, unread, seen, alertsOf, choiceOf, drafts, open: state.open?.id ?? 0 });
 
-export let signs = signsOf(facts());
+export const signs = signsOf(facts());
 
 /** newReplies counts what waits in a thread. @param {number} conversation @param {number} root */
 export const newReplies = (conversation, root, from = signs) => from.conversations.get(conversation)?.threads.find((t) => t.root === root)?.n ?? 0;
@@ -49,8 +49,8 @@ export function isUnseen(m) {
 }
 
 function decide() {
-  const was = signs;
-  signs = signsOf(facts());
+  const was = { ...signs };
+  Object.assign(signs, signsOf(facts()));
   emit('counted');
   for (const { conversation, root } of threads.values()) if (newReplies(conversation, root, was) !== newReplies(conversation, root)) tell({ conversation, seq: root });
 }
@@ -120,7 +120,7 @@ async function loadThreads() {
 }
 
 function loadDrafts() {
-  drafts = draftPlaces();
+  drafts.splice(0, Infinity, ...draftPlaces());
   recountSoon();
 }
 

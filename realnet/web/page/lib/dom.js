@@ -31,10 +31,10 @@ export const theDialog = () => /** @type {HTMLDialogElement} */ ($('dialog'));
 export function el(kind, first, ...children) {
   const [tag, ...classes] = kind.split('.');
   const node = /** @type {ElementOf<K>} */ (document.createElement(tag));
-  node.classList.add(...classes);
+  if (classes.length > 0) node.className = classes.join(' ');
   if (first?.constructor === Object) Object.assign(node, first);
   else children.unshift(/** @type {Child} */ (first));
-  return fill(node, tag === 'bdi' ? children.flatMap(nodesOf).map((child) => (typeof child === 'string' ? contained(child) : child)) : children);
+  return fill(node, tag === 'bdi' ? nodesOf(children).map((child) => (typeof child === 'string' ? contained(child) : child)) : children);
 }
 
 /**
@@ -53,12 +53,16 @@ export const isolated = (text) => `\u2068${contained(text)}\u2069`;
  * @template {Element} E @param {E} node @param {Child[]} children
  */
 export function fill(node, ...children) {
-  node.replaceChildren(...children.flatMap(nodesOf));
+  node.replaceChildren(...nodesOf(children));
   return node;
 }
 
-/** @type {(child: Child) => (Node | string)[]} */
-const nodesOf = (child) => (Array.isArray(child) ? child.flatMap(nodesOf) : child ? [child] : []);
+/** nodesOf runs for every element, so it makes only one array. @param {Child} child @param {(Node | string)[]} nodes */
+function nodesOf(child, nodes = []) {
+  if (Array.isArray(child)) for (const inner of child) nodesOf(inner, nodes);
+  else if (child) nodes.push(child);
+  return nodes;
+}
 
 /** @type {WeakMap<Element, string>} */
 const keyOfNode = new WeakMap();
