@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/oidctest"
 	"parley/internal/tier"
 )
 
@@ -95,9 +96,14 @@ func TestSecondAccountLeadsBackToTheFirst(t *testing.T) {
 	ada.sees(".primary", "Continue with Acme")
 
 	bob := open(t, c.url).joinAs("bob")
+	c.provider.Add("bob", oidctest.Claims{"auth_time": 1}) // an old session, so deleting takes another trip to the provider
 	check(t, bob.window.navigate(c.url+"/reset#"+c.personalInvite("bob")+"/welcome"))
 	bob.continueAs("Continue with Acme", "bob")
 	bob.click("Use bob instead")
+	bob.sees("p", "delete bob2 first")
+	bob.click("Delete account")
+	c.provider.Add("bob", nil)
+	bob.continueAs("Continue with Acme", "bob")
 	bob.sees("p", "delete bob2 first")
 	bob.follow("button", "Delete account")
 	bob.continueAs("Continue with Acme", "bob")

@@ -49,7 +49,8 @@ export class MentionHint {
     if (!isRoom(c) || names.length === 0) return;
     const absent = [];
     const unknown = [];
-    for (const name of (await notMembers(c, names)).slice(0, MAX_NAMES)) {
+    const nonMembers = await notMembers(c, names);
+    for (const name of nonMembers.slice(0, MAX_NAMES)) {
       const account = (await ask({ list: { prefix: name, limit: 1 } })).page.names.find((o) => o.toLowerCase() === name);
       if (account) absent.push(account);
       else unknown.push(`@${name}`);
@@ -57,7 +58,7 @@ export class MentionHint {
     if (unknown.length > 0) toast(`${listed(unknown)} reached nobody: no account has that name.${unknown.includes('@all') ? ' To reach all members, write @channel.' : ''}`);
     this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
     if (replaced || unknown.length > 0) return; // that toast stays
-    const away = names.filter((name) => whoCannotRead([name])).slice(0, MAX_NAMES);
+    const away = names.filter((name) => (nonMembers.includes(name) ? personOf(name)?.suspended : whoCannotRead([name]))).slice(0, MAX_NAMES);
     await askAbout(away); // they may have come meanwhile
     if (whoCannotRead(away)) toast(whoCannotRead(away));
   }

@@ -90,9 +90,9 @@ async function changePassword() {
   });
 }
 
-/** @param {string} [why] @param {() => void} [goOn] loads the next page */
-export async function deleteAccount(why, goOn) {
-  const proof = await askForProof({ name: 'delete' });
+/** @param {string} [why] @param {() => void} [goOn] loads the next page @param {import('../signin/provider.js').Task} task */
+export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
+  const proof = await askForProof(task);
   dialog('Delete your account?', el('p.hint', 'Asking the server…'));
   const isShown = thisDialog();
   const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');

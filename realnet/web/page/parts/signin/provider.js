@@ -8,7 +8,8 @@ import { Refusal } from '../../net/refusals.js';
 import { showCard } from '../../chat/signin.js';
 import { base64url, randomBytes, showDialog } from './elements.js';
 
-/** @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink', account: string, uid: number}} Task a dialog to return to */
+/** @typedef {{name: 'give up', why: string, address: string}} GiveUp address may hold an invite, so it must stay in this tab, like a trip's from */
+/** @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink', account: string, uid: number} | GiveUp} Task a dialog to return to */
 
 /**
  * @typedef {object} Purpose why the page leaves

@@ -1,7 +1,7 @@
 // The provider's answer at /signin. The page checks its state, and passes the code and the verifier to any server.
 
 /** @import { Proof } from './elements.js' */
-/** @import { Trip } from './provider.js' */
+/** @import { GiveUp, Trip } from './provider.js' */
 import { button, el, field, inputOf, showError, thisDialog } from '../../lib/dom.js';
 import { on, state, teamName } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
@@ -58,17 +58,23 @@ on('listed', () => {
   waiting = null;
 });
 
+/** giveUpAccount offers to delete this account, which frees the company account for the other. @param {GiveUp} task */
+export async function giveUpAccount(task) {
+  function goOn() {
+    localStorage.removeItem('name');
+    noteUnlinked('member');
+    location.replace(task.address);
+  }
+  return (await directory()).deleteAccount(task.why, goOn, task);
+}
+
 /** greet speaks up if the person may have expected another account. @param {Trip} trip @param {Received.Reply} reply @param {() => void} enter */
 function greet({ invited, from }, { result }, enter) {
   const name = result?.label ?? '';
   const start = button('Start chatting', enter, '.primary');
-  /** giveUp offers to delete this account, which frees the company account for the other. @param {string} advice @param {string} address */
+  /** @param {string} advice @param {string} address */
   const giveUp = (advice, address) => () => {
-    whenOnline(async () => (await directory()).deleteAccount(`Your company account can belong to only one account, so delete ${name} first. ${advice}`, () => {
-      localStorage.removeItem('name');
-      noteUnlinked('member');
-      location.replace(address);
-    }));
+    whenOnline(() => giveUpAccount({ name: 'give up', why: `Your company account can belong to only one account, so delete ${name} first. ${advice}`, address }));
     enter();
   };
   noteUnlinked('');

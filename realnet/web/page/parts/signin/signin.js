@@ -6,7 +6,7 @@ import { dialog } from '../../lib/dom.js';
 import { directory } from '../../chat/people.js';
 import { confirmUnlink, helpWithLostPhone } from './accounts.js';
 import { rescue, resetPassword } from './links.js';
-import { finishProof, finishSignIn, isTrial, showTrial, takeTrip, whenOnline } from './provider_return.js';
+import { finishProof, finishSignIn, giveUpAccount, isTrial, showTrial, takeTrip, whenOnline } from './provider_return.js';
 import './refusals.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
 import { showWays } from './ways.js';
@@ -21,6 +21,7 @@ export { showWays } from './ways.js';
 /** resume opens the dialog for which the page has left. @param {Task} task */
 async function resume(task) {
   if ('account' in task) return (task.name === 'unlink' ? confirmUnlink : helpWithLostPhone)(task.account, task.uid);
+  if (task.name === 'give up') return giveUpAccount(task);
   if (task.name === 'delete') return (await directory()).deleteAccount();
   return { approve: approveTerminal, 'single password': createSinglePassword, ways: showWays }[task.name]();
 }
