@@ -137,6 +137,9 @@ func (s *State) trim(a *account, out *Outcome) {
 	for _, d := range a.devices {
 		low = min(low, s.cursor(d))
 	}
+	if s.level >= Upkeep { // the feeds of a large room grow in step, and one save must not delete the rows of them all
+		low -= min(low, uint64(a.uid)%(feedBlock-1))
+	}
 	if floor := low / feedBlock * feedBlock; floor > a.floor {
 		s.drop(a, floor, out)
 	}

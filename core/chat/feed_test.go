@@ -303,3 +303,28 @@ func effects(list []row.Effect) string {
 	}
 	return strings.Join(words, ", ")
 }
+
+// Feeds that grow in step drop their rows at different moments, from level Upkeep on.
+func TestFeedsOfARoomAreNotTrimmedTogether(t *testing.T) {
+	for level, want := range map[uint8]int{Teams: 1, Upkeep: 3} {
+		w := withFiles(t)
+		w.at.Level = level
+		w.internal(Raise{level})
+		names, trimmedAt := []string{"p0", "p1", "p2"}, map[string]int{}
+		for _, name := range names {
+			w.must(dev(name), Signup{Name: name})
+		}
+		moments := map[int]bool{}
+		for i := range 2 * feedBlock {
+			w.send("bob", General, "hello")
+			for _, name := range names {
+				a, _ := w.s.Attach(dev(name))
+				if a.Floor > 0 && trimmedAt[name] == 0 {
+					trimmedAt[name], moments[i] = i, true
+				}
+				w.internal(Heard{Items: []HeardItem{{Device: dev(name), Epoch: a.Epoch, Cursor: a.Length}}})
+			}
+		}
+		equal(t, "moments at which feeds were trimmed", len(moments), want)
+	}
+}

@@ -116,7 +116,7 @@ func (p *program) payer() UID {
 	return p.maker | dayOfHooks
 }
 
-// PostReach returns whom a post counts against, and how many members its room has.
+// PostReach returns whom a post counts against, and how many members of a room are told of it.
 func (s *State) PostReach(c *Post) (payer UID, members int) {
 	p, to := s.programs.byHash[c.Hash], Where{Name: c.To}
 	switch {
@@ -125,7 +125,9 @@ func (s *State) PostReach(c *Post) (payer UID, members int) {
 	case p.room != 0:
 		to = Where{ID: p.room}
 	case c.Command != "":
-		to = InfoOf(c.Carried()).In
+		if info := InfoOf(c.Carried()); !info.Quiet {
+			to = info.In
+		}
 	}
 	if r := s.room(to); r != nil {
 		members = len(r.members)

@@ -34,7 +34,7 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	case m.overShare(caller, writing):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
-		if after := rs.rateCommand(m, bot, q.Hash); after > 0 {
+		if after := m.pacePost(post, func() time.Duration { return rs.rateCommand(m, bot, q.Hash) }); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
@@ -87,7 +87,7 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	for i := range m.door.batch {
 		inLine += int(flag(m.door.batch[i].post != nil))
 	}
-	if inLine >= maxRelays || !m.pacePost(post) {
+	if inLine >= maxRelays {
 		return
 	}
 	if !rs.isOwn(post) {

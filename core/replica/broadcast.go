@@ -1,72 +1,81 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"parley/core/chat"
 )
 
 // A broadcast is a command that every member of a large room is told of. Each server works on it once for each member, so a burst of
-// twenty would hold up everybody's messages, and the leader's heartbeats. The leader therefore spaces the broadcasts of an account.
-// For each Config.BroadcastBytes that the members get, it pauses as long as send-rate gives one message.
+// twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account are spaced.
+// For each Config.BroadcastBytes that the members get, the account pauses as long as send-rate gives one message.
 
 const (
 	deliveryBytes  = 4096                   // what a delivery counts for beside its text
 	smallestShare  = 10                     // less than a tenth of that pause is not counted
 	broadcastSlack = 100 * time.Millisecond // pauses may add up to this before anybody waits
 	mostPause      = 2 * time.Second
+	mostOwed       = 3 * mostPause // bounds the pauses that a replica adds up while it catches up with the log
 )
 
 // pauseAfter returns the pause that follows so many bytes to so many members, or 0 if that is no broadcast.
 func (m *Machine) pauseAfter(members, bytes int) time.Duration {
 	work, unit := time.Duration(members)*time.Duration(deliveryBytes+bytes), time.Duration(m.cfg.BroadcastBytes)
 	rate := time.Duration(m.chat.Settings().SendPerSec)
-	if unit == 0 || rate == 0 || work < unit/smallestShare {
+	if unit == 0 || rate == 0 || work < unit/smallestShare || m.chat.Level() < chat.Upkeep {
 		return 0
 	}
 	return min(work*1e6/unit/rate*time.Microsecond, mostPause)
 }
 
-// awaitPause returns how long an account's next broadcast must wait; 0 lets it pass.
-func (d *door) awaitPause(now time.Duration, uid chat.UID) time.Duration {
-	return max(d.rates[usage{uid, broadcasting}]-broadcastSlack-now, 0)
+// pace returns how long a command must wait for the pauses before it, or else for its rate; 0 lets it pass, and begins its own pause.
+// A command that waits uses up neither.
+func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
+	if pause == 0 {
+		return rate()
+	}
+	after := d.rates[usage{uid, broadcasting}] - broadcastSlack - now
+	if after <= 0 {
+		after = rate()
+	}
+	if after == 0 {
+		d.beginPause(now, uid, pause)
+	}
+	return after
 }
 
-// beginPause is for a broadcast that has passed.
 func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) {
-	d.spend(now, usage{uid, broadcasting}, pause, 2+int(broadcastSlack/pause))
-	d.broadcastUntil = max(d.broadcastUntil, d.rates[usage{uid, broadcasting}])
+	u := usage{uid, broadcasting}
+	d.spend(now, u, pause, int(mostOwed/pause))
+	d.broadcastUntil = max(d.broadcastUntil, d.rates[u])
 }
 
-// paceCommand says why and how long a device's command must wait; 0 lets it pass. One that waits uses up neither limit.
-func (m *Machine) paceCommand(now time.Duration, c *Call) (Code, time.Duration) {
+// paceCommand is pace for a device's command, at the leader.
+func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
+	if m.chat.Settings().SendPerSec == 0 {
+		return 0
+	}
 	info := chat.InfoOf(c.Command)
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
-	pause := m.pauseAfter(m.fanOut(uid, &info)/perEvent, info.Bytes)
-	if pause == 0 {
-		return Rate, m.rateSend(now, c)
-	}
-	if after := m.door.awaitPause(now, uid); after > 0 {
-		return Busy, after
-	}
-	after := m.rateSend(now, c)
-	if after == 0 {
-		m.door.beginPause(now, uid, pause)
-	}
-	return Rate, after
+	return m.door.pace(now, uid, m.pauseAfter(m.fanOut(uid, &info)/perEvent, info.Bytes), func() time.Duration { return m.rateSend(now, c) })
 }
 
-// pacePost says whether the leader may propose a post now. If not, the server that holds it sends it again.
-// All webhooks of one maker share their pauses.
-func (m *Machine) pacePost(post *chat.Post) bool {
+// pacePost is pace for a post, at the replica that takes it: only there is it certain that no copy is under way.
+func (m *Machine) pacePost(post *chat.Post, rate func() time.Duration) time.Duration {
+	payer, pause := m.pauseAfterPost(post)
+	return m.door.pace(m.now, payer, pause, rate)
+}
+
+// countPost begins the pause after a post in the log that another replica has taken. So asking several servers gains nothing.
+func (m *Machine) countPost(post *chat.Post) {
+	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
+	if payer, pause := m.pauseAfterPost(post); pause > 0 && !slices.ContainsFunc(m.relays.waiting, own) {
+		m.door.beginPause(m.now, payer, pause)
+	}
+}
+
+func (m *Machine) pauseAfterPost(post *chat.Post) (payer chat.UID, pause time.Duration) {
 	payer, members := m.chat.PostReach(post)
-	pause := m.pauseAfter(members, len(post.Body)+len(post.Command))
-	if pause == 0 {
-		return true
-	}
-	if m.door.awaitPause(m.now, payer) > 0 {
-		return false
-	}
-	m.door.beginPause(m.now, payer, pause)
-	return true
+	return payer, m.pauseAfter(members, len(post.Body)+len(post.Command))
 }

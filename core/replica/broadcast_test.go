@@ -27,7 +27,7 @@ func TestBroadcastsAreSpaced(t *testing.T) {
 		send, began := chat.Send{To: chat.General, Body: strings.Repeat("x", bytes)}, a.now
 		a.apply(ada, send)
 		for range 30 {
-			a.want(a.do(ada, send), session.NotApplied, string(replica.Busy)) // these leave the burst to the direct message
+			a.want(a.do(ada, send), session.NotApplied, string(replica.Rate)) // these leave the burst to the direct message
 		}
 		a.apply(ada, chat.Send{To: "bob", Body: "does not wait"})
 		a.apply(bob, send)
@@ -43,7 +43,7 @@ func TestBroadcastsAreSpaced(t *testing.T) {
 	}
 }
 
-// The posts of webhooks and bots wait instead of failing, and more webhooks gain their maker nothing.
+// The same holds for webhooks and bots, and more webhooks gain their maker nothing.
 func TestPostsToLargeRoomAreSpaced(t *testing.T) {
 	a, ada, _ := inLargeRoom(t)
 	for i, name := range []string{"one", "two"} {
@@ -53,13 +53,17 @@ func TestPostsToLargeRoomAreSpaced(t *testing.T) {
 	}
 	a.operator(chat.CreateBot{Name: "ci", Hash: chat.InviteHash{3}})
 	a.call(replica.Call{Query: replica.Post{Hash: chat.InviteHash{3}, Key: chat.PostKey{9}, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}}}})
-	a.wait(time.Second)
 	for i, hash := range []byte{1, 2, 3, 3} {
-		post, before := replica.Post{Hash: chat.InviteHash{hash}, Key: chat.PostKey{byte(i + 1)}, Body: "down"}, a.now
+		post := replica.Post{Hash: chat.InviteHash{hash}, Key: chat.PostKey{byte(i + 1)}, Body: "down"}
 		if hash == 3 {
 			post.Body, post.Command = "", chat.Send{To: chat.General, Body: "up"}
 		}
-		a.want(a.call(replica.Call{Query: post}), session.Applied, "")
-		want(t, "it has waited", a.now > before, i%2 == 1)
+		r := a.call(replica.Call{Query: post})
+		if i%2 == 1 {
+			a.want(r, session.NotApplied, string(replica.Rate))
+			a.wait(time.Duration(r.AfterMs+1) * time.Millisecond)
+			r = a.call(replica.Call{Query: post})
+		}
+		a.want(r, session.Applied, "")
 	}
 }

@@ -156,8 +156,8 @@ func (m *Machine) identify(now time.Duration, w *waiting, out *Output) {
 	switch {
 	case standing == session.Known:
 		if !w.charged {
-			if code, after := m.paceCommand(now, c); after > 0 {
-				m.refuseFor(c, code, after, out)
+			if after := m.paceCommand(now, c); after > 0 {
+				m.refuseFor(c, Rate, after, out)
 				return
 			}
 			w.charged = true

@@ -63,14 +63,15 @@ func (q Post) answer(m *Machine, a asking) {
 		m.relays.addCommand(m, a, q, known.UID)
 		return
 	}
-	if after := ratePost(m, known.UID); after > 0 {
+	set := m.chat.Settings()
+	post := &chat.Post{
+		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody), Date: a.call.Date, Since: uint64(m.applied),
+	}
+	if after := m.pacePost(post, func() time.Duration { return ratePost(m, known.UID) }); after > 0 {
 		m.refuseFor(a.call, Rate, after, a.out)
 		return
 	}
-	set := m.chat.Settings()
-	m.relays.add(m, a.call, Relay{Post: &chat.Post{
-		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody), Date: a.call.Date, Since: uint64(m.applied),
-	}})
+	m.relays.add(m, a.call, Relay{Post: post})
 }
 
 // ratePost says how long a program must wait for send-rate at this replica; 0 lets it pass.
@@ -85,6 +86,7 @@ func ratePost(m *Machine, program chat.UID) time.Duration {
 // postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post: another with its key
 // may have another text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
+	m.countPost(c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
 		overdraw(m, time.Duration(m.clusterNow(m.now)), usage{bot, postingAnywhere})
 	}

@@ -163,7 +163,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 // disk to the people who chat.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
-		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind || !m.pacePost(r.Post) {
+		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
 			return nil
 		}
 		return []chat.Command{*r.Post}
