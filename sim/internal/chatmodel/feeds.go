@@ -142,11 +142,15 @@ func (m *Model) hear(c chat.Heard) {
 	}
 }
 
-// dropAcknowledged drops the events that all open devices have, 256 at a time.
+// dropAcknowledged drops the events that all open devices have, 256 at a time. From level Upkeep on, each account does so
+// up to 254 events later.
 func (m *Model) dropAcknowledged(a *Account) {
 	all := a.cursor.now()
 	for _, d := range a.Devices {
 		all = min(all, m.cursorOf(d, Now))
+	}
+	if m.Level() >= chat.Upkeep {
+		all -= min(all, uint64(a.UID)%255)
 	}
 	a.dropped.set(m.at.Index, max(all/256*256, a.dropped.now()))
 }
