@@ -45,8 +45,7 @@ func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 // Command returns the command that offboards the account that was looked up.
 func (o *Options) Command(b *chat.Belongings) chat.Offboard {
 	c := o.choices
-	c.Name, c.UID, c.To = b.Name, b.UID, strings.TrimPrefix(c.To, "@")
-	return c
+	return chat.Offboard{Name: b.Name, UID: b.UID, To: strings.TrimPrefix(c.To, "@"), EndHooks: c.EndHooks, KeepTokens: c.KeepTokens, ArchiveRooms: c.ArchiveRooms}
 }
 
 // Plan has a line for each thing that an account has, with what the command does to it.

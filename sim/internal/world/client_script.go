@@ -204,10 +204,9 @@ func (c *Client) enter() {
 		c.newDevice()
 	}
 	label := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
-	login := chat.Login{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}
-	var cmd chat.Command = login
-	if c.World.model().NeedsNoPassword(chat.SignIn(login)) {
-		cmd = chat.SignIn(login)
+	var cmd chat.Command = chat.Login{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}
+	if in := (chat.SignIn{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}); c.World.model().NeedsNoPassword(in) {
+		cmd = in
 	}
 	if c.signup && !c.relogin {
 		cmd = chat.Signup{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
