@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -65,14 +64,6 @@ func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
 func (m *Machine) pacePost(post *chat.Post, rate func() time.Duration) time.Duration {
 	payer, pause := m.pauseAfterPost(post)
 	return m.door.pace(m.now, payer, pause, rate)
-}
-
-// countPost begins the pause after a post in the log that another replica has taken. So asking several servers gains nothing.
-func (m *Machine) countPost(post *chat.Post) {
-	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
-	if payer, pause := m.pauseAfterPost(post); pause > 0 && !slices.ContainsFunc(m.relays.waiting, own) {
-		m.door.beginPause(m.now, payer, pause)
-	}
 }
 
 func (m *Machine) pauseAfterPost(post *chat.Post) (payer chat.UID, pause time.Duration) {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -86,7 +87,7 @@ func ratePost(m *Machine, program chat.UID) time.Duration {
 // postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post: another with its key
 // may have another text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
-	m.countPost(c)
+	rs.countPost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
 		overdraw(m, time.Duration(m.clusterNow(m.now)), usage{bot, postingAnywhere})
 	}
@@ -105,6 +106,14 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 		overtaken := w.Post.Body != c.Body && m.knowsUpkeep() // by another text with its key
 		return postReply(m, result, stored, m.outcome.Message == nil || overtaken), true
 	})
+}
+
+// countPost begins the pause after a post in the log that another replica has taken. So asking several servers gains nothing.
+func (rs *relays) countPost(m *Machine, post *chat.Post) {
+	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
+	if payer, pause := m.pauseAfterPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {
+		m.door.beginPause(m.now, payer, pause)
+	}
 }
 
 // postReply has the position of the message, if the post is stored.
