@@ -27,11 +27,14 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	}
 	e.found(present, head)
 	t.tally.messages += len(have)
+	guessedRoot := e.is(isMissing) && e.is(opensThread) && head.guessed
+	if guessedRoot {
+		t.tally.guessedRoots++
+	}
 	switch {
 	case e.is(hasEditRecord):
 		return c.applyEdit(e, have, record)
-	case e.is(isMissing) && head.guessed:
-		t.tally.guessedRoots++
+	case guessedRoot:
 		return nil
 	case c.needsBasis(e, head) && len(have) == 1 && !c.mayBeCut(head):
 		return (&amendment{comparison: c, e: e, have: have, note: head.note}).noteBasis()
@@ -39,6 +42,9 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 		return nil
 	case head.Basis.Unsent || head.note.part != 0:
 		e.presence = erased
+		return nil
+	case head.spare && c.isNewerEdit(e, head):
+		t.tally.outdated++
 		return nil
 	}
 	a := amendment{comparison: c, e: e, have: have, want: want, note: head.note}

@@ -40,6 +40,7 @@ type stored struct {
 	chat.ImportedMessage
 	note    messageNote
 	guessed bool // another message of its millisecond may be the root that the export only names
+	spare   bool // it may be a message that Slack has deleted, and another of its millisecond the one that the export means
 }
 
 type comparison struct {
@@ -206,7 +207,7 @@ func (c *comparison) endSameAge() {
 	}
 	m := c.sameAge[0]
 	switch date, list := m.Basis.Message.Date, c.entriesAt(m.Basis.Message.Date); {
-	case len(list) == 1 && len(c.sameAge) == 1 && len(c.t.from.redated) == 0 && c.mayBeBy(&c.t.entries[list[0]], m):
+	case len(list) == 1 && len(c.sameAge) == 1 && len(c.t.from.redated) == 0 && !c.isPaired(list[0]) && c.mayBeBy(&c.t.entries[list[0]], m):
 		c.assign(list[0], m)
 	case len(list) > 0:
 		c.unsure[date] = append(c.unsure[date], c.sameAge...)
@@ -302,9 +303,11 @@ func (c *comparison) isPaired(i int) bool {
 func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
 	e, list := &c.t.entries[i], c.unsure[want.Date]
 	unpaired := slices.DeleteFunc(c.entriesAt(want.Date), c.isPaired)
+	revised := slices.ContainsFunc(list, func(m *stored) bool { return m.Basis.Revised })
 	sameText := func(m *stored) bool {
-		byOrder := c.isNewerEdit(e, m) && len(list) <= len(unpaired) // none is deleted, and the edit may have given it another's text
-		return c.mayBeBy(e, m) && !m.Basis.Revised && !byOrder && textIn(m.Body) == textIn(want.parts[0].text)
+		byOrder := len(list) <= len(unpaired) && (revised || c.isNewerEdit(e, m)) // none is deleted, and after an edit texts can mislead
+		unknown := m.Basis.Revised || e.is(isMissing) && !m.Basis.Unsent
+		return c.mayBeBy(e, m) && !unknown && !byOrder && textIn(m.Body) == textIn(want.parts[0].text)
 	}
 	from := slices.IndexFunc(list, sameText)
 	if onlyCertain && (from < 0 || slices.ContainsFunc(list[from+1:], sameText)) {
@@ -317,9 +320,10 @@ func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
 	if from < 0 {
 		return
 	}
+	list[from].spare = !exact && c.outnumber(list[from:], unpaired)
 	to := from + 1
-	for ; to < len(list) && list[to].Ordinal == list[to-1].Ordinal+1 && list[to].Basis.Message.Author == list[from].Basis.Message.Author; to++ {
-		if to-from >= len(want.parts) && (exact || len(list[to-1].Body) < c.site.MaxBody/2) { // an edit may have made it shorter
+	for ; to < len(list) && list[to].follows(list[to-1]); to++ {
+		if to-from >= len(want.parts) && (exact || !c.mayGoOn(list[to-1])) { // an edit may have made it shorter
 			break
 		}
 		list[to].note.part = to - from
@@ -331,6 +335,31 @@ func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
 	}
 	c.parts[i] = append(c.parts[i], list[from:to]...)
 	c.unsure[want.Date] = slices.Delete(list, from, to)
+}
+
+// follows says that m comes right after a message of the same author.
+func (m *stored) follows(before *stored) bool {
+	return m.Ordinal == before.Ordinal+1 && m.Basis.Message.Author == before.Basis.Message.Author
+}
+
+// mayGoOn says that m is long enough to have a further part.
+func (c *comparison) mayGoOn(m *stored) bool { return len(m.Body) >= c.site.MaxBody/2 }
+
+// outnumber says that the first message's author has more of these messages than of these entries. What may be a further part does not count.
+func (c *comparison) outnumber(messages []*stored, entries []int) bool {
+	more := 1
+	for i, m := range messages[1:] {
+		isPart := m.follows(messages[i]) && c.mayGoOn(messages[i])
+		if !isPart && m.Basis.Message.Author == messages[0].Basis.Message.Author {
+			more++
+		}
+	}
+	for _, i := range entries {
+		if c.mayBeBy(&c.t.entries[i], messages[0]) {
+			more--
+		}
+	}
+	return more > 0
 }
 
 // withhold keeps out of a target what people have erased or edited in the conversations that it replaces.

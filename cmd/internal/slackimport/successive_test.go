@@ -199,32 +199,3 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 		t.Errorf("of %d: %s%s", len(h), report.shown(), report.Verdict())
 	}
 }
-
-// An import below level 8 keeps only milliseconds. A dry run says so if an export names a root that is one of several.
-func TestAmbiguousRootIsReported(t *testing.T) {
-	h := history{{folder: "ops", user: "U1", text: "one"}, {folder: "ops", user: "U2", text: "two", micro: 1},
-		{folder: "ops", user: "U1", text: "reply", second: 9, thread: "1000.000001"}}
-	cut := func(from, to int) export { return h.export(from, to, func(int) int { return to }, nil) }
-	c := newClusterAt(t, chat.Teams)
-	c.imports(cut(0, 5), Options{})
-	c.apply(0, chat.Raise{Level: chat.NewestLevel})
-	const warning = "may stand under the wrong one"
-	wantAll(t, c.runs((*Export).DryRun, cut(6, 10), Options{}).shown(), warning)
-	if report := c.imports(cut(0, 10), Options{}).shown(); strings.Contains(report, warning) {
-		t.Errorf("the whole history gives the warning too:\n%s", report)
-	}
-	texts, _ := c.readable()
-	wantAll(t, texts["#ops"][2], "root 1 ")
-}
-
-// Of two messages in one millisecond, Slack has deleted the first, and marks the second as edited. The first keeps its text.
-func TestEditDoesNotOverwriteADeletedNeighbour(t *testing.T) {
-	h := history{{folder: "ops", user: "U1", text: "one"}, {folder: "ops", user: "U1", text: "two more", micro: 1}}
-	c := newClusterAt(t, chat.Teams)
-	c.imports(h.export(0, 5, func(int) int { return 5 }, nil), Options{})
-	c.apply(0, chat.Raise{Level: chat.NewestLevel})
-	h[1].text, h[1].edits = "two", []int{8}
-	c.imports(h[1:].export(0, 10, func(int) int { return 10 }, nil), Options{})
-	texts, _ := c.readable()
-	wantAll(t, strings.Join(texts["#ops"], ""), "one edited false", "two more edited true")
-}

@@ -1,0 +1,91 @@
+package slackimport
+
+import (
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+)
+
+// An import below level 8 keeps only milliseconds. A dry run says so if an export names a root that is one of several.
+func TestAmbiguousRootIsReported(t *testing.T) {
+	h := history{{folder: "ops", user: "U1", text: "one"}, {folder: "ops", user: "U2", text: "two", micro: 1},
+		{folder: "ops", user: "U1", text: "reply", second: 9, thread: "1000.000001"}}
+	cut := func(from, to int) export { return h.export(from, to, func(int) int { return to }, nil) }
+	c := newClusterAt(t, chat.Teams)
+	c.imports(cut(0, 5), Options{})
+	c.apply(0, chat.Raise{Level: chat.NewestLevel})
+	const warning = "may stand under the wrong one"
+	wantAll(t, c.runs((*Export).DryRun, cut(6, 10), Options{}).shown(), warning)
+	if report := c.imports(cut(0, 10), Options{}).shown(); strings.Contains(report, warning) {
+		t.Errorf("the whole history gives the warning too:\n%s", report)
+	}
+	texts, _ := c.readable()
+	wantAll(t, texts["#ops"][2], "root 1 ")
+}
+
+// Of two messages in one millisecond, Slack has deleted the first, and marks the second as edited. The first keeps its text.
+func TestEditDoesNotOverwriteADeletedNeighbour(t *testing.T) {
+	h := history{{folder: "ops", user: "U1", text: "one"}, {folder: "ops", user: "U1", text: "two more", micro: 1}}
+	c := newClusterAt(t, chat.Teams)
+	c.imports(h.export(0, 5, func(int) int { return 5 }, nil), Options{})
+	c.apply(0, chat.Raise{Level: chat.NewestLevel})
+	h[1].text, h[1].edits = "two", []int{8}
+	c.imports(h[1:].export(0, 10, func(int) int { return 10 }, nil), Options{})
+	texts, _ := c.readable()
+	wantAll(t, strings.Join(texts["#ops"], ""), "one edited false", "two more edited true")
+}
+
+// Later exports change no other message of a millisecond than the one that they mean, or say that they cannot tell which.
+func TestNeighboursInAMillisecondStayApart(t *testing.T) {
+	second := func(user, text string, more ...string) string {
+		return strings.Replace(record(1, user, text, more...), `"1.0"`, `"1.000001"`, 1)
+	}
+	const liked = `"reactions":[{"name":"+1","users":["U2"]}]`
+	edit, reply := editForms["original_ts"](9, 1, "changed"), record(10, "U2", "reply", `"thread_ts":"1.0"`)
+	for name, test := range map[string]struct {
+		trial export
+		here  []chat.Command
+		later []export
+		want  []string
+	}{
+		"only the edited one has a note": {
+			trial: team(record(1, "U1", "a"), second("U2", "b")),
+			later: []export{team(record(1, "U1", "a", liked), second("U2", "b")), team(edit)},
+			want:  []string{`"changed"`, `"b"`},
+		},
+		"one is deleted and one edited": {
+			trial: team(record(1, "U1", "a"), second("U1", "b")),
+			later: []export{team(second("U1", "changed", newEdit))},
+			want:  []string{`"a"`, `"b"`, "1 changed message"},
+		},
+		"one of two equal texts is edited here": {
+			trial: team(record(1, "U1", "yes"), second("U1", "yes")),
+			here:  []chat.Command{chat.Edit{In: ops, Seq: 1, Body: "mine"}},
+			later: []export{team(record(1, "U1", "yes"), second("U1", "yes"), reply)},
+			want:  []string{`"reply", to 1`},
+		},
+		"a root has only an edit record": {
+			trial: team(record(1, "U1", "a"), second("U1", "b")),
+			later: []export{team(edit, reply)},
+			want:  []string{"may stand under the wrong one"},
+		},
+		"a root's neighbour has no text": {
+			trial: team(record(1, "U1", "a"), second("U1", "", `"files":[{"id":"F1","name":"f"}]`)),
+			later: []export{team(reply)},
+			want:  []string{`"reply", to 1`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newClusterAt(t, chat.Teams)
+			c.does(1, chat.Signup{Name: "ada"})
+			r := c.imports(test.trial, asAda)
+			c.apply(0, chat.Raise{Level: chat.NewestLevel})
+			c.does(1, test.here...)
+			for _, x := range test.later {
+				r = c.imports(x, asAda)
+			}
+			wantAll(t, c.shown()+r.shown()+r.Verdict(), test.want...)
+		})
+	}
+}
