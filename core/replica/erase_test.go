@@ -385,3 +385,19 @@ func TestPreviewSparesAnEarlierNamesake(t *testing.T) {
 		t.Errorf("the earlier bob is %+v, the later one %d", first, second)
 	}
 }
+
+// The rows of late edits go with their message, also if a whole read of references about later messages stands before them.
+func TestSweepReadsOnToALateEdit(t *testing.T) {
+	a, ada, _, cat := withAdmin(t)
+	seq := a.apply(ada, toOps("ancient")).Seq
+	a.wait(100 * time.Second)
+	const later = 40 // a small piece is read with 16 references
+	for range later {
+		a.apply(ada, toOps("young @bob"))
+	}
+	a.apply(ada, chat.Edit{In: ops, Seq: seq, Body: "ancient @bob"}, chat.Edit{In: ops, Seq: seq, Body: "ancient @bob again"})
+	a.wantRows(map[string]int{"\nreference ": later + 2})
+
+	a.apply(cat, chat.SetRetention{Cluster: true, Seconds: 60})
+	a.wantRows(map[string]int{"ancient": 0, "\nedit": 0, "\nmessage ": later, "\nreference ": later, "\nmention ": later})
+}
