@@ -27,6 +27,10 @@ func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flag
 			return err
 		}
 	}
+	if c.recheck && t.m.fallback != "" { // the first seeds are known to miss it
+		t.bag = &bag{}
+		return nil
+	}
 	if t.bag, err = c.hunt.seeds(ctx, binary, upTo(c.from, c.from+c.number), c.first, flags...); err != nil {
 		return err
 	}

@@ -75,6 +75,27 @@ func TestSearchEndsAtTheFirstFind(t *testing.T) {
 	}
 }
 
+// A bug that no seed finds is dead only if its fallback fails. The table gives it no seed.
+func TestFallbackMustFail(t *testing.T) {
+	tree := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod":    "module rare",
+		"x_test.go": `package rare; import "testing"; func TestFinds(t *testing.T) { t.Fail() }; func TestMisses(*testing.T) {}`,
+	} {
+		if err := os.WriteFile(filepath.Join(tree, name), []byte(text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for fallback, dead := range map[string]bool{"TestFinds": true, "TestMisses": false, "TestIsGone": false, "": false} {
+		m := mutantsCommand{number: 1, lab: &lab{planted: map[string]string{"M1": program(t, says0+saysEnd)}}}
+		m.profile, m.patience = "std", time.Minute
+		tr := trial{m: &mutant{id: "M1", fallback: fallback, packages: []string{"."}}}
+		if err := m.try(t.Context(), tree, &tr); err != nil || tr.dead() != dead || tr.row()[2] != "–" {
+			t.Errorf("fallback %q: %s: %v", fallback, tr.line(), err)
+		}
+	}
+}
+
 // The seed that found a mutant is read from its row.
 func TestKnownSeedsAreInTheTable(t *testing.T) {
 	root := t.TempDir()

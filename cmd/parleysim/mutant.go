@@ -17,7 +17,8 @@ type mutant struct {
 	id, class, source, needs, expects string
 	policy                            string // yes: it breaks a rule of determinism_test.go as well, which must see it
 	survives                          string // why it is not expected to die
-	tests                             string // of class harness: packages whose tests are asked; usually ./sim
+	fallback                          string // the tests that must find it if no seed does
+	tests                             string // the packages and flags for the tests that the header names: see testArgs
 	explore                           string // the scope of sim/explore that finds it
 	shown                             string // the plan by which docs/internals/simulator.md shows it
 	alone                             string // the checker that must find it while all others are off
@@ -28,6 +29,17 @@ type mutant struct {
 
 // harness mutants break the simulator instead of Parley: a test of it must fail.
 func (m *mutant) harness() bool { return m.class == "harness" }
+
+// testArgs tell go test where the tests are that the header names.
+func (m *mutant) testArgs() []string {
+	switch {
+	case m.tests != "":
+		return strings.Fields(m.tests)
+	case m.harness():
+		return []string{"./sim"}
+	}
+	return m.packages
+}
 
 // title is the name of the file in words.
 func (m *mutant) title() string {
@@ -109,9 +121,10 @@ func parsePatch(file, text string) (mutant, error) {
 
 // parseHeader reads what stands before the first diff, and what is changed.
 func parseHeader(file, text string) (mutant, error) {
-	m := mutant{file: file, tests: "./sim"}
+	m := mutant{file: file}
 	fields := map[string]*string{"id": &m.id, "class": &m.class, "source": &m.source, "needs": &m.needs, "expects": &m.expects,
-		"policy": &m.policy, "survives": &m.survives, "tests": &m.tests, "explore": &m.explore, "shown": &m.shown, "alone": &m.alone}
+		"policy": &m.policy, "survives": &m.survives, "tests": &m.tests, "explore": &m.explore, "shown": &m.shown, "alone": &m.alone,
+		"fallback": &m.fallback}
 	head, diff, _ := strings.Cut(text, "\ndiff ")
 	var last *string
 	for line := range strings.Lines(head) {

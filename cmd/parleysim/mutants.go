@@ -62,7 +62,8 @@ too. docs/internals/mutants.md has the method.
 
 A seed finds a bug if a checker fails, and the seed passes without the bug. Running out of events,
 a crash of the runtime or silence is no verdict. Mutants that break the simulator itself (class
-harness) must fail the test that their header names.
+harness) must fail the test that their header names. So must a rare bug that no seed finds, if its
+header has a fallback.
 
 It must be run inside the repository, and needs git, tar and go. The exit code is 1 if a mutant lives
 that is not marked as a survivor.
@@ -88,7 +89,7 @@ A bug of your own needs no header and no number: change the code, and
 	f.BoolVar(&c.sentinels, "sentinels", false, "only a quick sample, each until it is found")
 	f.BoolVar(&c.survivors, "survivors", false, "also those that are marked as survivors; they never fail the run")
 	f.BoolVar(&c.first, "first", false, "go on to the next when one is found")
-	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md before all others. Implies --first")
+	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md, and then the fallback or else other seeds. Implies --first")
 	f.BoolVar(&c.units, "units", true, "also ask the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also make the first world that finds one small")
 	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers are needed to find each, and write that into sim/mutants/results.md")
@@ -102,7 +103,7 @@ type trial struct {
 	m       *mutant
 	bag     *bag
 	known   []kill // by a seed beyond those that were tried: it found this mutant before
-	harness string // class harness: the test that failed
+	failed  string // the tests that its header names, if they have failed
 	policy  bool   // the policy test saw it
 	seen    bool   // by unit tests, too
 	stopped bool   // at the first seed that found it, so the seeds do not tell how rare it is
@@ -113,7 +114,7 @@ type trial struct {
 }
 
 func (t *trial) dead() bool {
-	return t.harness != "" || len(t.kills()) > 0 || t.m.policy != "" && t.policy
+	return t.failed != "" || len(t.kills()) > 0 || t.m.policy != "" && t.policy
 }
 
 // kills are all seeds that find it, as far as known.
@@ -256,7 +257,7 @@ func (c *mutantsCommand) try(ctx context.Context, tree string, t *trial) error {
 		t.policy, _ = c.lab.red(ctx, tree, "^TestDeterminism$", ".")
 	}
 	if m.harness() {
-		return c.tryHarness(ctx, tree, t)
+		return c.tryTests(ctx, tree, t, m.expects)
 	}
 	binary, err := c.lab.program(ctx, tree, m)
 	if err != nil {
@@ -280,7 +281,7 @@ func (c *mutantsCommand) try(ctx context.Context, tree string, t *trial) error {
 	}
 	kills := t.kills()
 	if len(kills) == 0 {
-		return nil
+		return c.tryTests(ctx, tree, t, m.fallback)
 	}
 	if c.small {
 		t.small = c.shrunk(ctx, binary, &kills[0])
@@ -303,11 +304,14 @@ func (c *mutantsCommand) shows(ctx context.Context, binary string, m *mutant) er
 	return nil
 }
 
-// tryHarness asks the tests that the header names, all of which must fail.
-func (c *mutantsCommand) tryHarness(ctx context.Context, tree string, t *trial) error {
-	want := strings.FieldsFunc(t.m.expects, func(r rune) bool { return r == ',' || r == ' ' })
+// tryTests asks the tests that the header names, all of which must fail.
+func (c *mutantsCommand) tryTests(ctx context.Context, tree string, t *trial, names string) error {
+	want := strings.FieldsFunc(names, func(r rune) bool { return r == ',' || r == ' ' })
+	if len(want) == 0 {
+		return nil
+	}
 	args := []string{"test", "-tags=slow", "-trimpath", "-vet=off", "-run", "^(" + strings.Join(want, "|") + ")$"}
-	out, err := c.lab.in(ctx, tree, "go", append(args, strings.Fields(t.m.tests)...)...)
+	out, err := c.lab.in(ctx, tree, "go", append(args, t.m.testArgs()...)...)
 	if err == nil {
 		return nil
 	}
@@ -316,7 +320,7 @@ func (c *mutantsCommand) tryHarness(ctx context.Context, tree string, t *trial) 
 			return fmt.Errorf("%s: %s does not fail:\n%s", t.m.id, test, out)
 		}
 	}
-	t.harness = strings.Join(want, ", ")
+	t.failed = strings.Join(want, ", ")
 	return nil
 }
 
@@ -341,8 +345,8 @@ func (t *trial) line() string {
 	switch {
 	case t.err != nil:
 		spoke = "ERROR"
-	case t.harness != "":
-		first, spoke = "test", t.harness
+	case t.failed != "":
+		first, spoke = "test", t.failed
 	case !t.dead():
 		spoke = "SURVIVES"
 	case len(t.kills()) == 0:
@@ -385,7 +389,7 @@ func yes(is bool) string {
 
 // report sums up, and writes the table if that is wanted.
 func (c *mutantsCommand) report(all []mutant, trials []trial) error {
-	var alive, news []string
+	var alive, news, byFallback []string
 	dead, unseen, unseenDead := 0, 0, 0
 	for i := range trials {
 		t := &trials[i]
@@ -395,6 +399,9 @@ func (c *mutantsCommand) report(all []mutant, trials []trial) error {
 		switch {
 		case t.dead():
 			dead++
+			if t.failed != "" && !t.m.harness() {
+				byFallback = append(byFallback, t.m.id)
+			}
 			if t.m.survives != "" {
 				news = append(news, t.m.id)
 			}
@@ -413,6 +420,9 @@ func (c *mutantsCommand) report(all []mutant, trials []trial) error {
 		fmt.Fprintf(c.out, " Of the %d that no unit test sees, and that are not marked as survivors, %d.", unseen, unseenDead)
 	}
 	fmt.Fprintln(c.out)
+	if len(byFallback) > 0 {
+		fmt.Fprintf(c.out, "Found by their fallback, and not by a seed: %s.\n", strings.Join(byFallback, " "))
+	}
 	if len(news) > 0 {
 		fmt.Fprintf(c.out, "Marked as survivors, and found: %s. Take the mark away.\n", strings.Join(news, " "))
 	}

@@ -234,7 +234,7 @@ func TestTablesOfMutants(t *testing.T) {
 	dead := trial{m: &mutant{id: "M1", file: "M1-a-b.patch", expects: "raft"}, only: []string{"crash", "raft"},
 		bag: &bag{tried: 4, kills: []kill{{nth: 2, seedLine: seedLine{Seed: 2, Checker: "raft"}}}}}
 	alive := trial{m: &mutant{id: "M2", file: "M2-c.patch", expects: "digest"}, bag: &bag{tried: 4}}
-	broken := trial{m: &mutant{id: "H1", file: "H1-d.patch", class: "harness"}, harness: "TestD"}
+	broken := trial{m: &mutant{id: "H1", file: "H1-d.patch", class: "harness"}, failed: "TestD"}
 	if !dead.dead() || alive.dead() || !broken.dead() {
 		t.Error("who is dead is not")
 	}

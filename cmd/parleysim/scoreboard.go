@@ -103,7 +103,7 @@ func (c *mutantsCommand) scores(old string, trials []trial) string {
 }
 
 func (t *trial) harnessRow() []string {
-	return []string{t.m.id, t.m.title(), cmp.Or(t.harness, "**none**")}
+	return []string{t.m.id, t.m.title(), cmp.Or(t.failed, "**none**")}
 }
 
 // row is a mutant in the table.
