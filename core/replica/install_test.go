@@ -7,6 +7,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/session"
 )
 
 // installing is a follower of n2 whose store is about to install a snapshot; finish has it do so.
@@ -73,5 +74,47 @@ func TestOldRowsAreNotHeldAgainstASnapshot(t *testing.T) {
 		finish()
 		a.step(in)
 		a.fit(what)
+	}
+}
+
+// A former leader answers a call from a snapshot, while its log still has entries that were never committed.
+// The client's anchor must not come from those, or the next server would report a rollback.
+func TestAnswerFromASnapshotHasNoCheckOfTheOldLog(t *testing.T) {
+	c := newTrio(t, 0)
+	c.stored = true
+	people := c.signup(20)
+	c.loses = func(m *replica.PeerMessage) bool { return m.From == 1 || m.To == 1 }
+	c.send(people)
+	goOn := func() { // n1 is frozen, so its callers keep waiting
+		for range 500 {
+			c.now += 10 * time.Millisecond
+			c.step(1, replica.Tick{})
+			c.step(2, replica.Tick{})
+		}
+	}
+	goOn()
+	c.step(1, replica.Calls{List: people.calls[:1]})
+	goOn()
+
+	spool, err := c.stores[1].Export()
+	if err != nil {
+		t.Fatal(err)
+	}
+	snap := spool.Snapshot()
+	data, err := spool.Load(0, int(snap.Size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	heartbeat := raft.Message{Kind: raft.Append, From: 2, To: 1, Term: snap.Mark.Term, Chain: raft.Chain{1}}
+	c.step(0, replica.Peer{Message: &replica.PeerMessage{From: 2, To: 1, Raft: &heartbeat}})
+	c.step(0, replica.Peer{Message: &replica.PeerMessage{From: 2, To: 1, Chunk: &replica.Chunk{Snapshot: snap, Data: data, Term: snap.Mark.Term}}})
+	if len(c.replies) == 0 || c.replies[0].Class != session.Applied {
+		t.Fatalf("n1 answers %+v, want the first call applied", c.replies)
+	}
+
+	next := people.calls[0]
+	next.DSeq, next.Anchor = next.DSeq+1, session.Anchor{Index: uint64(c.replies[0].Pos.Index), Check: c.replies[0].Check}
+	if c.step(1, replica.Calls{List: []replica.Call{next}}); len(c.replies) != 1 || c.replies[0].Class != session.Applied {
+		t.Errorf("the next call gets %+v", c.replies)
 	}
 }

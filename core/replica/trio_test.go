@@ -106,6 +106,13 @@ func (c *trio) step(at int, in replica.Input) {
 			}
 			c.todo = append(c.todo, happening{at, replica.Fetched{ID: f.ID, Rows: rows}})
 		}
+		for _, s := range out.Stages {
+			next, err := c.stores[at].Stage(s.Snapshot, s.Offset, s.Data)
+			if err != nil {
+				c.b.Fatal(err)
+			}
+			c.todo = append(c.todo, happening{at, replica.Staged{Snapshot: s.Snapshot, Next: next}})
+		}
 		for _, j := range out.FileJobs {
 			c.todo = append(c.todo, happening{at, c.files.do(at, j)})
 		}
