@@ -27,7 +27,7 @@ func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flag
 			return err
 		}
 	}
-	if c.recheck && t.m.fallback != "" { // the first seeds are known to miss it
+	if c.recheck && t.m.fallback != "" { // other seeds rarely find it
 		t.bag = &bag{}
 		return nil
 	}
