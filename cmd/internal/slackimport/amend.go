@@ -43,8 +43,10 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	case head.Basis.Unsent || head.note.part != 0:
 		e.presence = erased
 		return nil
-	case head.spare && c.isNewerEdit(e, head):
-		t.tally.outdated++
+	case head.spare:
+		if c.isNewerEdit(e, head) || e.attached != 0 {
+			t.tally.outdated++
+		}
 		return nil
 	}
 	a := amendment{comparison: c, e: e, have: have, want: want, note: head.note}

@@ -59,6 +59,12 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 			later: []export{team(second("U1", "changed", newEdit))},
 			want:  []string{`"a"`, `"b"`, "1 changed message"},
 		},
+		"one is deleted and one edited here": {
+			trial: team(record(1, "U1", "a"), second("U1", "b")),
+			here:  []chat.Command{chat.Edit{In: ops, Seq: 2, Body: "mine"}},
+			later: []export{team(second("U1", "b", liked))},
+			want:  []string{`"a"` + "\n", "1 changed message"},
+		},
 		"one of two equal texts is edited here": {
 			trial: team(record(1, "U1", "yes"), second("U1", "yes")),
 			here:  []chat.Command{chat.Edit{In: ops, Seq: 1, Body: "mine"}},
