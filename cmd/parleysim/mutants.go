@@ -89,7 +89,7 @@ A bug of your own needs no header and no number: change the code, and
 	f.BoolVar(&c.sentinels, "sentinels", false, "only a quick sample, each until it is found")
 	f.BoolVar(&c.survivors, "survivors", false, "also those that are marked as survivors; they never fail the run")
 	f.BoolVar(&c.first, "first", false, "go on to the next when one is found")
-	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md, and then the fallback or else other seeds. Implies --first")
+	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md first. If it misses, run the bug's fallback, or other seeds if it has none. Implies --first")
 	f.BoolVar(&c.units, "units", true, "also ask the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also make the first world that finds one small")
 	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers are needed to find each, and write that into sim/mutants/results.md")
