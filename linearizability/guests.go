@@ -60,7 +60,13 @@ func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool)
 			sees = sees || answered || !mine.doubted && !theirs.doubted
 		}
 	}
-	return sees || answered && sp.rooms.warns // both may be in the warningRoom: an administrator who is made a guest stays there for a while
+	return sees || answered && sp.mayBeWarned(s, me) && sp.mayBeWarned(s, other)
+}
+
+// mayBeWarned says whether an account may be in the warningRoom. An administrator who is made a guest stays there until the next warning.
+func (sp *spec) mayBeWarned(s *state, acct int32) bool {
+	makesGuest := func(o *operation) bool { return o.isKind(AdminMakeGuest) && o.key == sp.signups[acct].operation.key }
+	return sp.rooms.warns && (s.accounts[acct].role != guest || slices.ContainsFunc(sp.rooms.guests, makesGuest))
 }
 
 // refusesPartner says that a guest reads its conversation with an account that it does not see. other is nobody if no account is

@@ -67,3 +67,12 @@ func TestGuestsByInvite(t *testing.T) {
 		t.Errorf("a guest's feed has a message of #general, and the judge says %v", r)
 	}
 }
+
+// The servers' room, which a link may bring about, lets only those see each other who may have been administrators.
+func TestGuestsInTheWarningRoom(t *testing.T) {
+	const cat = publicRoom + "d1 admin link - = @15; d1 admin invite-guest - = @16; d3 signup cat = 17 @17; d3 room create #b ! E_NOT_ALLOWED @18;"
+	judgeAnswers(t, [][3]string{
+		{cat + "d3 send ann x", "! E_NO_SUCH_USER", "= 11,17#1"},
+		{cat + "d1 admin make-guest bob = @19; d2 room leave #general = 2#0 uid=12 @20; d2 list - - 9", "= ann Bob", "= ann Bob cat"},
+	})
+}
