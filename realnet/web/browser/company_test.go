@@ -311,6 +311,29 @@ func TestRemovalAtTheProviderInThePage(t *testing.T) {
 	ada.sees(".card", "time limit")
 }
 
+// Who is offboarded before linking gets no new account from the provider, and learns why.
+func TestOffboardedNameInThePage(t *testing.T) {
+	tier.Nightly(t, "signin")
+	c := startCompany(startCluster(t, 1), 1)
+	c.person(chat.Signup{Name: "lea"})
+	ada := open(t, c.url).joinAs("ada")
+	c.makeAdmin("ada")
+	ada.until("dispatchEvent(new Event('focus')), all('#administration').length")
+	ada.click("Administration")
+	ada.clickAmong(".row", "lea")
+	ada.click("Offboard")
+	ada.sees("h2", "Offboard lea?")
+	ada.click("Offboard")
+	ada.sees("h2", "lea is offboarded")
+	ada.sees("p", "Remove lea at Acme too")
+	ada.lookIfAsked("offboarded-unlinked")
+
+	lea := open(t, c.url)
+	lea.continueAs("Continue with Acme", "lea")
+	lea.sees(".error", "A suspended account here has the same name")
+	lea.lookIfAsked("suspended-name")
+}
+
 // The page lets today's terminal in by its code, and that of a release by a password that works once.
 func TestPageApprovesTerminals(t *testing.T) {
 	tier.Nightly(t, "signin")
