@@ -45,6 +45,7 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 		if r.Level < chat.Members {
 			parleyd("n3 runs an older version", "invite", "server", "--data", s.dirs[0])
 		}
+		realnettest.Until(t, "bob to count as absent", func() bool { return strings.Contains(s.log(0)+s.log(1), "lease ended") })
 		s.end(2, syscall.SIGKILL)
 		token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.dirs[0])
 		s.dirs[2] = filepath.Join(filepath.Dir(s.dirs[2]), "n4")

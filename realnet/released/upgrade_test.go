@@ -6,6 +6,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -234,6 +235,9 @@ func talk(p person, to, record string) *talker {
 	return k
 }
 
+// A message is "queued" once its recipient's lease has ended.
+var acknowledgement = regexp.MustCompile(`"state":"(sent|queued)"`)
+
 func (k *talker) send(receipts *bufio.Scanner) error {
 	for {
 		select {
@@ -245,7 +249,8 @@ func (k *talker) send(receipts *bufio.Scanner) error {
 		k.pause.Lock()
 		fmt.Fprintf(k.in, "message %d\n", k.acked.Load()+1) // that it has ended is seen next
 		k.pause.Unlock()
-		if !receipts.Scan() || !strings.Contains(receipts.Text(), `"state":"sent"`) {
+		if !receipts.Scan() || !acknowledgement.MatchString(receipts.Text()) {
+			k.in.Close() // or it would wait for the next line
 			return fmt.Errorf("after %d messages: %q, %w", k.acked.Load(), receipts.Text(), k.cmd.Wait())
 		}
 		k.acked.Add(1)
