@@ -43,11 +43,6 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	case head.Basis.Unsent || head.note.part != 0:
 		e.presence = erased
 		return nil
-	case head.spare:
-		if c.isNewerEdit(e, head) || e.attached != 0 {
-			t.tally.outdated++
-		}
-		return nil
 	}
 	a := amendment{comparison: c, e: e, have: have, want: want, note: head.note}
 	return a.apply()
@@ -70,7 +65,7 @@ type amendment struct {
 	note messageNote // as the first part will have it
 }
 
-// apply sends the steps that remove the differences. While the builder only checks, it counts the message as outdated instead.
+// apply sends the steps that remove the differences. If the builder only checks, or the message is spare, it counts the message as outdated instead.
 func (a *amendment) apply() error {
 	t, head, last := a.t, a.have[0], a.have[len(a.have)-1]
 	revised := slices.ContainsFunc(a.have, func(m *stored) bool { return m.Basis.Revised })
@@ -98,14 +93,15 @@ func (a *amendment) apply() error {
 		a.mergeAttached(&steps[0])
 	}
 	differs := a.note.parts > len(a.have) || slices.ContainsFunc(steps, func(step chat.ImportMessage) bool { return step.Body != "" || attachedIn(&step) > 0 })
-	if differs && a.checks {
+	onlyCounts := a.checks || head.spare
+	if differs && onlyCounts {
 		t.tally.outdated++
 	}
 	outdatedNote := a.note.edited != head.note.edited || a.note.attached != head.note.attached
 	if head.note.flags&noteNoBasis != 0 && head.Note == "" { // a late reply would hide that nobody has touched it
 		outdatedNote = a.e.is(opensThread)
 	}
-	if a.checks || !differs && !outdatedNote && !slices.ContainsFunc(slices.Concat(files...), (*file).isDue) {
+	if onlyCounts || !differs && !outdatedNote && !slices.ContainsFunc(slices.Concat(files...), (*file).isDue) {
 		return nil
 	}
 	return a.sendAll(steps, files)
@@ -219,6 +215,8 @@ func (a *amendment) placeFiles(revised bool) [][]*file {
 			case f.id != 0:
 			case revised:
 				f.fail("its message was edited in Parley")
+			case a.have[0].spare:
+				f.fail("nothing tells which message it belongs to")
 			case len(placed[to]) == chat.MaxFiles:
 				f.fail("its message has no room for more files")
 			default:

@@ -320,7 +320,11 @@ func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
 	if from < 0 {
 		return
 	}
-	list[from].spare = !exact && c.outnumber(list[from:], unpaired)
+	if !exact && c.outnumber(list[from:], unpaired) {
+		// One that was changed here explains why no text fits, and its earlier text must not come back.
+		from = max(from, slices.IndexFunc(list, func(m *stored) bool { return !e.is(isMissing) && m.Basis.Revised && c.mayBeBy(e, m) }))
+		list[from].spare = true
+	}
 	to := from + 1
 	for ; to < len(list) && list[to].follows(list[to-1]); to++ {
 		if to-from >= len(want.parts) && (exact || !c.mayGoOn(list[to-1])) { // an edit may have made it shorter

@@ -36,12 +36,14 @@ func TestEditDoesNotOverwriteADeletedNeighbour(t *testing.T) {
 	wantAll(t, strings.Join(texts["#ops"], ""), "one edited false", "two more edited true")
 }
 
+// neighbour is a record in the same millisecond as that of second 1.
+func neighbour(user, text string, more ...string) string {
+	return strings.Replace(record(1, user, text, more...), `"1.0"`, `"1.000001"`, 1)
+}
+
 // Later exports change no other message of a millisecond than the one that they mean, or say that they cannot tell which.
 func TestNeighboursInAMillisecondStayApart(t *testing.T) {
-	second := func(user, text string, more ...string) string {
-		return strings.Replace(record(1, user, text, more...), `"1.0"`, `"1.000001"`, 1)
-	}
-	const liked = `"reactions":[{"name":"+1","users":["U2"]}]`
+	const liked, file = `"reactions":[{"name":"+1","users":["U2"]}]`, `"files":[{"id":"F1","name":"f"}]`
 	edit, reply := editForms["original_ts"](9, 1, "changed"), record(10, "U2", "reply", `"thread_ts":"1.0"`)
 	for name, test := range map[string]struct {
 		trial export
@@ -50,34 +52,45 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 		want  []string
 	}{
 		"only the edited one has a note": {
-			trial: team(record(1, "U1", "a"), second("U2", "b")),
-			later: []export{team(record(1, "U1", "a", liked), second("U2", "b")), team(edit)},
+			trial: team(record(1, "U1", "a"), neighbour("U2", "b")),
+			later: []export{team(record(1, "U1", "a", liked), neighbour("U2", "b")), team(edit)},
 			want:  []string{`"changed"`, `"b"`},
 		},
 		"one is deleted and one edited": {
-			trial: team(record(1, "U1", "a"), second("U1", "b")),
-			later: []export{team(second("U1", "changed", newEdit))},
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b")),
+			later: []export{team(neighbour("U1", "changed", newEdit))},
 			want:  []string{`"a"`, `"b"`, "1 changed message"},
 		},
 		"one is deleted and one edited here": {
-			trial: team(record(1, "U1", "a"), second("U1", "b")),
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b")),
 			here:  []chat.Command{chat.Edit{In: ops, Seq: 2, Body: "mine"}},
-			later: []export{team(second("U1", "b", liked))},
+			later: []export{team(neighbour("U1", "b", liked))},
 			want:  []string{`"a"` + "\n", "1 changed message"},
 		},
+		"its reaction is there already": {
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b", liked)),
+			here:  []chat.Command{chat.Edit{In: ops, Seq: 2, Body: "mine"}},
+			later: []export{team(neighbour("U1", "b", liked))},
+			want:  []string{"Nothing in this export would be lost"},
+		},
+		"a file has no certain message": {
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b", file)),
+			later: []export{team(neighbour("U1", "changed", newEdit, file)).with("__uploads/F1/f")},
+			want:  []string{`"a"` + "\n", "which message it belongs to"},
+		},
 		"one of two equal texts is edited here": {
-			trial: team(record(1, "U1", "yes"), second("U1", "yes")),
+			trial: team(record(1, "U1", "yes"), neighbour("U1", "yes")),
 			here:  []chat.Command{chat.Edit{In: ops, Seq: 1, Body: "mine"}},
-			later: []export{team(record(1, "U1", "yes"), second("U1", "yes"), reply)},
+			later: []export{team(record(1, "U1", "yes"), neighbour("U1", "yes"), reply)},
 			want:  []string{`"reply", to 1`},
 		},
 		"a root has only an edit record": {
-			trial: team(record(1, "U1", "a"), second("U1", "b")),
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b")),
 			later: []export{team(edit, reply)},
 			want:  []string{"may stand under the wrong one"},
 		},
 		"a root's neighbour has no text": {
-			trial: team(record(1, "U1", "a"), second("U1", "", `"files":[{"id":"F1","name":"f"}]`)),
+			trial: team(record(1, "U1", "a"), neighbour("U1", "", file)),
 			later: []export{team(reply)},
 			want:  []string{`"reply", to 1`},
 		},
@@ -93,5 +106,26 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 			}
 			wantAll(t, c.shown()+r.shown()+r.Verdict(), test.want...)
 		})
+	}
+}
+
+// A late match brings no text back that was edited or taken back here, also if Slack has deleted its neighbour.
+func TestLateMatchBringsNoNeighbourBack(t *testing.T) {
+	direct := func(records ...string) export {
+		return team().with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", append(records, record(3, "U2", "fine"))...)
+	}
+	for i, pair := range [][]string{{record(1, "U1", "secret"), neighbour("U1", "b")}, {record(1, "U1", "b"), neighbour("U1", "secret")}} {
+		bob, seq := chat.Where{Name: "bob"}, uint64(i+1)
+		for _, change := range []chat.Command{chat.Edit{In: bob, Seq: seq, Body: "mine"}, chat.Unsend{In: bob, Seq: seq}} {
+			c := newClusterAt(t, chat.Teams)
+			c.does(1, chat.Signup{Name: "ada"})
+			c.imports(direct(pair...), asAda)
+			c.apply(0, chat.Raise{Level: chat.NewestLevel})
+			c.does(1, change)
+			c.does(2, chat.Signup{Name: "robert"})
+			c.imports(direct(pair[i]), Options{Matches: []Match{{Slack: "U2", Account: "robert"}}})
+			wantAll(t, c.shown(), `robert at 3000: "fine"`)
+			wantNone(t, c.shown(), "secret")
+		}
 	}
 }
