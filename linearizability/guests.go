@@ -64,6 +64,7 @@ func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool)
 }
 
 // mayBeWarned says whether an account may be in the warningRoom. An administrator who is made a guest stays there until the next warning.
+// No other guest gets there, because the specification allows no invite to that room.
 func (sp *spec) mayBeWarned(s *state, acct int32) bool {
 	makesGuest := func(o *operation) bool { return o.isKind(AdminMakeGuest) && o.key == sp.signups[acct].operation.key }
 	return sp.rooms.warns && (s.accounts[acct].role != guest || slices.ContainsFunc(sp.rooms.guests, makesGuest))
