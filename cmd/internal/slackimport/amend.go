@@ -71,6 +71,7 @@ func (a *amendment) apply() error {
 	revised := slices.ContainsFunc(a.have, func(m *stored) bool { return m.Basis.Revised })
 	newText := a.isNewerEdit(a.e, head)
 	switch text := a.want.parts[0].text; {
+	case head.spare:
 	case revised:
 		if t.tally.revised = append(t.tally.revised, a.e.ts); newText {
 			t.tally.editedTwice, newText = t.tally.editedTwice+1, false
@@ -93,15 +94,14 @@ func (a *amendment) apply() error {
 		a.mergeAttached(&steps[0])
 	}
 	differs := a.note.parts > len(a.have) || slices.ContainsFunc(steps, func(step chat.ImportMessage) bool { return step.Body != "" || attachedIn(&step) > 0 })
-	onlyCounts := a.checks || head.spare
-	if differs && onlyCounts {
+	if differs && a.checks || head.spare {
 		t.tally.outdated++
 	}
 	outdatedNote := a.note.edited != head.note.edited || a.note.attached != head.note.attached
 	if head.note.flags&noteNoBasis != 0 && head.Note == "" { // a late reply would hide that nobody has touched it
 		outdatedNote = a.e.is(opensThread)
 	}
-	if onlyCounts || !differs && !outdatedNote && !slices.ContainsFunc(slices.Concat(files...), (*file).isDue) {
+	if a.checks || head.spare || !differs && !outdatedNote && !slices.ContainsFunc(slices.Concat(files...), (*file).isDue) {
 		return nil
 	}
 	return a.sendAll(steps, files)

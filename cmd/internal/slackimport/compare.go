@@ -320,10 +320,8 @@ func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
 	if from < 0 {
 		return
 	}
-	if !exact && c.outnumber(list[from:], unpaired) {
-		// One that was changed here explains why no text fits, and its earlier text must not come back.
-		from = max(from, slices.IndexFunc(list, func(m *stored) bool { return !e.is(isMissing) && m.Basis.Revised && c.mayBeBy(e, m) }))
-		list[from].spare = true
+	if !exact && !want.isDeleted() && c.outnumber(list[from:], unpaired) {
+		c.markSpare(list[from:], unpaired)
 	}
 	to := from + 1
 	for ; to < len(list) && list[to].follows(list[to-1]); to++ {
@@ -364,6 +362,21 @@ func (c *comparison) outnumber(messages []*stored, entries []int) bool {
 		}
 	}
 	return more > 0
+}
+
+// markSpare marks all messages by the first one's author. If one was changed here, any of that author's entries may have its earlier text.
+func (c *comparison) markSpare(messages []*stored, entries []int) {
+	revised := false
+	for _, m := range messages {
+		if m.Basis.Message.Author == messages[0].Basis.Message.Author {
+			m.spare, revised = true, revised || m.Basis.Revised
+		}
+	}
+	for _, i := range entries {
+		if e := &c.t.entries[i]; revised && c.mayBeBy(e, messages[0]) {
+			c.t.tally.revised = append(c.t.tally.revised, e.ts)
+		}
+	}
 }
 
 // withhold keeps out of a target what people have erased or edited in the conversations that it replaces.

@@ -44,6 +44,7 @@ func neighbour(user, text string, more ...string) string {
 // Later exports change no other message of a millisecond than the one that they mean, or say that they cannot tell which.
 func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 	const liked, file = `"reactions":[{"name":"+1","users":["U2"]}]`, `"files":[{"id":"F1","name":"f"}]`
+	third := strings.Replace(neighbour("U1", "c"), "1.000001", "1.000002", 1)
 	edit, reply := editForms["original_ts"](9, 1, "changed"), record(10, "U2", "reply", `"thread_ts":"1.0"`)
 	for name, test := range map[string]struct {
 		trial export
@@ -67,11 +68,16 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 			later: []export{team(neighbour("U1", "b", liked))},
 			want:  []string{`"a"` + "\n", "1 changed message"},
 		},
-		"its reaction is there already": {
-			trial: team(record(1, "U1", "a"), neighbour("U1", "b", liked)),
-			here:  []chat.Command{chat.Edit{In: ops, Seq: 2, Body: "mine"}},
-			later: []export{team(neighbour("U1", "b", liked))},
-			want:  []string{"Nothing in this export would be lost"},
+		"one is edited here and deleted, and one edited": {
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b")),
+			here:  []chat.Command{chat.Edit{In: ops, Seq: 1, Body: "mine"}},
+			later: []export{team(neighbour("U1", "changed", newEdit))},
+			want:  []string{`"mine"`, `"b"`, "1 changed message"},
+		},
+		"of three, one is deleted and one gets two parts": {
+			trial: team(record(1, "U1", "a"), neighbour("U1", "b"), third),
+			later: []export{team(record(1, "U1", strings.Repeat("word ", 45), newEdit), neighbour("U1", "changed", newEdit))},
+			want:  []string{`"a"`, `"b"`, `"c"`, "2 changed messages"},
 		},
 		"a file has no certain message": {
 			trial: team(record(1, "U1", "a"), neighbour("U1", "b", file)),
