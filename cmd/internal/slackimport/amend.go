@@ -71,7 +71,7 @@ func (a *amendment) apply() error {
 	revised := slices.ContainsFunc(a.have, func(m *stored) bool { return m.Basis.Revised })
 	newText := a.isNewerEdit(a.e, head)
 	switch text := a.want.parts[0].text; {
-	case head.spare:
+	case head.spare: // its text may be that of another record
 	case revised:
 		if t.tally.revised = append(t.tally.revised, a.e.ts); newText {
 			t.tally.editedTwice, newText = t.tally.editedTwice+1, false
