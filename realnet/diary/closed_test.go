@@ -15,31 +15,44 @@ import (
 
 // The newest format that a release writes, and that release's feature level.
 const (
-	releasedFormat format = 5
-	releasedLevel         = chat.Teams
+	releasedFormat format = 6
+	releasedLevel         = chat.Upkeep
 )
+
+// firstDescribed is the oldest format with a golden file.
+const firstDescribed format = 5
 
 // A released format does not grow. Its types keep their fields, a new type in an input log needs a new format, and a new table or
 // column needs a new feature level too.
+//
+// A newly released format begins with an empty file in testdata, and this test prints its lines.
 func TestReleasedFormatIsClosed(t *testing.T) {
-	golden, err := os.ReadFile(fmt.Sprintf("testdata/format%d.txt", releasedFormat))
-	if err != nil {
-		t.Fatal(err)
+	for f := firstDescribed; f < releasedFormat; f++ {
+		f.compareWithGolden(t)
 	}
-	today := releasedFormat.describe()
-	for line := range strings.Lines(string(golden)) {
-		if line = strings.TrimSpace(line); !today[line] {
-			t.Errorf("format %d is closed, but this has changed or is gone: %s", releasedFormat, line)
-		}
-		delete(today, line)
-	}
-	for _, line := range slices.Sorted(maps.Keys(today)) {
+	for _, line := range releasedFormat.compareWithGolden(t) {
 		if newest == releasedFormat {
 			t.Errorf("format %d is closed, so add one as CONTRIBUTING.md says, for: %s", releasedFormat, line)
 		} else if strings.HasPrefix(line, "column") && chat.NewestLevel == releasedLevel {
 			t.Errorf("feature level %d is closed, so add one for: %s", releasedLevel, line)
 		}
 	}
+}
+
+// compareWithGolden fails the test for each line that f has lost, and returns the lines that its golden file lacks.
+func (f format) compareWithGolden(t *testing.T) (added []string) {
+	golden, err := os.ReadFile(fmt.Sprintf("testdata/format%d.txt", f))
+	if err != nil {
+		t.Fatal(err)
+	}
+	today := f.describe()
+	for line := range strings.Lines(string(golden)) {
+		if line = strings.TrimSpace(line); !today[line] {
+			t.Errorf("format %d is closed, but this has changed or is gone: %s", f, line)
+		}
+		delete(today, line)
+	}
+	return slices.Sorted(maps.Keys(today))
 }
 
 // describe has a line for each column of today's tables, and for each struct in an input log with the fields that it has in f.

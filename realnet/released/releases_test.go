@@ -13,16 +13,19 @@ import (
 type release struct {
 	proctest.Release
 
-	port       int      // stored server nN listens on port+N. Tests hold port itself as a lock
-	servers    []int    // the stored servers
-	accounts   uint64   // that are not deleted
-	backupRows []string // as parleyd backup counts them
-	inputs     int      // in the input log
+	port       int        // stored server nN listens on port+N. Tests hold port itself as a lock
+	servers    []int      // the stored servers
+	accounts   uint64     // that are not deleted
+	backupRows []string   // as parleyd backup counts them
+	logs       []inputLog // of n1
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
 	commandCount, flagCount int // in the help of its four programs
 	programs                []program
 }
+
+// inputLog says how many inputs a log has, and how many accounts there are at its end.
+type inputLog struct{ inputs, accounts int }
 
 // named returns one of the releases that package proctest lists.
 func named(name string) (r release) {
@@ -32,10 +35,16 @@ func named(name string) (r release) {
 			people: peopleOf01, commandCount: 61, flagCount: 515, programs: programsOf01}
 	case "0.2":
 		r = release{port: 26110, servers: []int{1, 2, 4}, accounts: 4, backupRows: []string{"account 4", "message 29", "room 4", "edit 2"},
-			inputs: 3363, people: peopleOf02, commandCount: 107, flagCount: 1051, programs: programsOf02}
+			logs: []inputLog{{3363, 4}}, people: peopleOf02, commandCount: 107, flagCount: 1051, programs: programsOf02}
 	case "0.3":
 		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7, backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
-			inputs: 12102, people: peopleOf03, commandCount: 195, flagCount: 1972, programs: programsOf03}
+			logs: []inputLog{{12102, 7}}, people: peopleOf03, commandCount: 195, flagCount: 1972, programs: programsOf03}
+	case "0.4":
+		r = release{port: 26140, servers: []int{1, 2, 4}, accounts: 76,
+			backupRows: []string{"account 81", "message 59", "room 14", "file 6", "program 5", "choice 3", "room_option 2",
+				"import_note 3", "shared_mention 1", "provider_link 1", "second_factor 2", "passkey 1"},
+			logs:   []inputLog{{4599, 10}, {4575, 76}},
+			people: peopleOf03, commandCount: 1, flagCount: 1}
 	default:
 		panic("release " + name + " needs a case here")
 	}

@@ -84,13 +84,17 @@ func TestReleasedHistory(t *testing.T) {
 func TestReleasedInputLog(t *testing.T) {
 	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		r.promised(t, dataOpens)
-		p, err := diary.Play(strings.NewReader(textOf(t, r.unpack(t), "diary", "n1-1.diary")))
-		check(t, err)
-		for err == nil {
-			_, err = p.Next()
-		}
-		if accounts := p.Machine.Status().Accounts; err != io.EOF || int(p.Steps) != r.inputs || uint64(accounts) != r.accounts {
-			t.Errorf("%v after %d inputs, with %d accounts: want the end after %d, with %d", err, p.Steps, accounts, r.inputs, r.accounts)
+		dir := r.unpack(t)
+		for i, want := range r.logs {
+			name := fmt.Sprintf("n1-%d.diary", i+1)
+			p, err := diary.Play(strings.NewReader(textOf(t, dir, "diary", name)))
+			check(t, err)
+			for err == nil {
+				_, err = p.Next()
+			}
+			if got := (inputLog{int(p.Steps), int(p.Machine.Status().Accounts)}); err != io.EOF || got != want {
+				t.Errorf("%s: %v after %+v, want the end after %+v", name, err, got, want)
+			}
 		}
 	})
 }
