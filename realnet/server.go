@@ -78,6 +78,10 @@ type ServerConfig struct {
 
 	// LeftoverBackups describes the backups in folders that the server no longer uses, for its status. It must not wait, and may be nil.
 	LeftoverBackups func() []string
+
+	// PaceLargeRooms makes an account pause after each command to a large room, even within send-burst.
+	// Setting Tuning.BroadcastBytes does so too.
+	PaceLargeRooms bool
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -264,6 +268,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
+		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
 		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members
 		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.of(s.home.ID))}
 		cfg.Moved = cfg.Self.Address != s.home.Birth.Address(s.home.ID)

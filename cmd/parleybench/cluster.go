@@ -71,6 +71,9 @@ func startCluster(o *options) (_ *cluster, err error) {
 		if o.recordPauses {
 			p.env = append(slices.Clip(p.env), recordVariable+"=1")
 		}
+		if o.paceRooms {
+			p.env = append(slices.Clip(p.env), paceVariable+"=1")
+		}
 		if o.profile {
 			p.profile = p.dir + ".cpu"
 		}

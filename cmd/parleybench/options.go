@@ -72,6 +72,7 @@ type options struct {
 	noKill       bool
 	ramp         bool
 	floods       []floodKind
+	paceRooms    bool
 
 	// Round trips between servers.
 	distanceMs, farMs int
@@ -201,6 +202,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types, scrolls or marks as read")
 	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
 	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
+	f.BoolVar(&o.paceRooms, "pace-large-rooms", false, "start the servers with this flag of parleyd serve")
 	f.Func("flood", "with people, --connections and --rate: one account repeats each of `KINDS` of command, or all, in the largest room", o.setFloods)
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
 

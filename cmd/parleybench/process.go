@@ -75,8 +75,12 @@ func serveReplica(dir, profile string) int {
 // recordVariable passes --record-pauses on to a replica.
 const recordVariable = "PARLEYBENCH_RECORD_PAUSES"
 
+// paceVariable does the same for --pace-large-rooms.
+const paceVariable = "PARLEYBENCH_PACE_LARGE_ROOMS"
+
 func openReplica(dir string, log *slog.Logger) (*realnet.Server, error) {
 	cfg := realnet.ServerConfig{Dir: dir, Logger: log, RecordPauses: os.Getenv(recordVariable) != ""}
+	cfg.PaceLargeRooms = os.Getenv(paceVariable) != ""
 	cfg.Tuning.PurgeAfter, _ = time.ParseDuration(os.Getenv(purgeAfterVariable)) // not set: the default
 	if _, err := os.Stat(certificateOf(dir)); err == nil {
 		site, err := web.New(web.Config{Listen: "127.0.0.1:0", Cert: certificateOf(dir)})

@@ -9,6 +9,9 @@ import (
 // A broadcast is a command that every member of a large room is told of. Each server works on it once for each member, so a burst of
 // twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account are spaced.
 // For each Config.BroadcastBytes that the members get, the account pauses as long as send-rate gives one message.
+//
+// A sender that does not repeat, or not for long enough, loses what a pause refuses. So with Config.TakeBursts only
+// send-rate refuses commands. The pauses are still counted, because notifications yield to them.
 
 const (
 	deliveryBytes  = 4096                   // what a delivery counts for beside its text
@@ -44,26 +47,40 @@ func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate f
 	return after
 }
 
+// admitBroadcast is pace, or with Config.TakeBursts the same without the wait for earlier pauses.
+func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
+	if !m.cfg.TakeBursts {
+		return m.door.pace(m.now, uid, pause, rate)
+	}
+	after := rate()
+	if after == 0 && pause > 0 {
+		m.door.beginPause(m.now, uid, pause)
+	}
+	return after
+}
+
 func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) {
 	u := usage{uid, broadcasting}
 	d.spend(now, u, pause, int(mostOwed/pause))
 	d.broadcastUntil = max(d.broadcastUntil, d.rates[u])
 }
 
-// paceCommand is pace for a device's command, at the leader.
+// paceCommand is admitBroadcast for a device's command, at the leader.
 func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
 	if m.chat.Settings().SendPerSec == 0 {
 		return 0
 	}
 	info := chat.InfoOf(c.Command)
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
-	return m.door.pace(now, uid, m.pauseAfter(m.fanOut(uid, &info)/perEvent, info.Bytes), func() time.Duration { return m.rateSend(now, c) })
+	pause := m.pauseAfter(m.fanOut(uid, &info)/perEvent, info.Bytes)
+	return m.admitBroadcast(uid, pause, func() time.Duration { return m.rateSend(now, c) })
 }
 
-// pacePost is pace for a post, at the replica that takes it: only there is it certain that no copy is under way.
+// pacePost is admitBroadcast for a post, at the replica that takes it: only there is it certain
+// that no copy is under way.
 func (m *Machine) pacePost(post *chat.Post, rate func() time.Duration) time.Duration {
 	payer, pause := m.pauseAfterPost(post)
-	return m.door.pace(m.now, payer, pause, rate)
+	return m.admitBroadcast(payer, pause, rate)
 }
 
 func (m *Machine) pauseAfterPost(post *chat.Post) (payer chat.UID, pause time.Duration) {

@@ -69,6 +69,41 @@ func TestPostsToLargeRoomAreSpaced(t *testing.T) {
 	}
 }
 
+// With TakeBursts, every kind of sender has its whole send-burst in a large room, and no more.
+func TestBurstsToLargeRoomAreTaken(t *testing.T) {
+	a, ada, _ := inLargeRoom(t)
+	_ = a.store.Close()
+	a.takeBursts = true
+	a.open()
+	general, send := chat.Where{Name: chat.General}, chat.Send{To: chat.General, Body: strings.Repeat("x", 16384)}
+	a.operator(chat.SetRole{Name: "ada", Admin: true})
+	a.apply(ada, chat.CreateHook{Room: general, Name: "one", Hash: chat.InviteHash{1}})
+	a.apply(ada, chat.CreateHook{Room: general, Name: "two", Hash: chat.InviteHash{2}})
+	posts := byte(0)
+	post := func(token byte, q replica.Post) replica.Reply {
+		posts++
+		q.Hash, q.Key = chat.InviteHash{token}, chat.PostKey{posts}
+		return a.call(replica.Call{Query: q})
+	}
+	for _, bot := range []byte{3, 4} {
+		a.operator(chat.CreateBot{Name: fmt.Sprint("bot", bot), Hash: chat.InviteHash{bot}})
+		post(bot, replica.Post{Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: general}})
+	}
+	a.wait(5 * time.Second)
+	for _, sender := range []func() replica.Reply{
+		func() replica.Reply { return a.do(ada, send) },
+		func() replica.Reply { return post(1, replica.Post{Body: send.Body}) },
+		func() replica.Reply { return post(2, replica.Post{Body: send.Body}) },
+		func() replica.Reply { return post(3, replica.Post{To: send.To, Body: send.Body}) },
+		func() replica.Reply { return post(4, replica.Post{Command: send}) },
+	} {
+		for range chat.DefaultSettings().SendBurst {
+			a.want(sender(), session.Applied, "")
+		}
+		a.want(sender(), session.NotApplied, string(replica.Rate))
+	}
+}
+
 // longestPauses makes every command in a room a broadcast with a pause of two seconds.
 func longestPauses(cfg *replica.Config) { cfg.BroadcastBytes = 1 }
 
@@ -92,10 +127,17 @@ func TestPauseAfterPostHoldsAtAllServers(t *testing.T) {
 }
 
 func TestNotificationsYieldToBroadcasts(t *testing.T) {
+	t.Run("with pauses", func(t *testing.T) { notificationsYield(t, longestPauses) })
+	t.Run("with bursts", func(t *testing.T) {
+		notificationsYield(t, func(cfg *replica.Config) { cfg.BroadcastBytes, cfg.TakeBursts = 1, true })
+	})
+}
+
+func notificationsYield(t *testing.T, configure func(*replica.Config)) {
 	const people = 41
 	took := map[bool]time.Duration{} // from the first notification to the last
 	for _, broadcast := range []bool{false, true} {
-		c := newNotified(t, people, longestPauses)
+		c := newNotified(t, people, configure)
 		for i := 2; i < people; i++ {
 			c.do(i, subscription(fmt.Sprint("https://web.push.apple.com/u", i)))
 		}

@@ -50,6 +50,8 @@ type Config struct {
 	BusyDelay time.Duration // is added to EffectDelay after a batch with DigestEvery/4 hot rows or more, such as large rooms make
 
 	BroadcastBytes int // that one message of send-rate may deliver to the members of a room: see broadcast.go. 0: any
+
+	TakeBursts bool // no command waits for the pause after a broadcast. Input logs before format 7 are replayed without
 }
 
 func (c Config) withDefaults() Config {

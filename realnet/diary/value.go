@@ -30,7 +30,7 @@ var (
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
 
-const newest format = 6
+const newest format = 7
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
@@ -45,7 +45,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.PeerMessage]():       {10, 10, 13, 13},
 	reflect.TypeFor[chat.Identity]():             {6, 6, 7, 7, 9},
 	reflect.TypeFor[replica.Reply]():             {13, 16, 18, 18, 33},
-	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24, 31},
+	reflect.TypeFor[replica.Config]():            {12, 15, 21, 24, 31, 32},
 	reflect.TypeFor[replica.Attach]():            {7, 7, 9, 9},
 	reflect.TypeFor[replica.History]():           {6, 6, 7, 7},
 	reflect.TypeFor[replica.Search]():            {4, 4, 4, 4},

@@ -38,6 +38,8 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	}
 	if d.Roll(planPurpose, HashText("broadcasts")).Ppm(250_000) {
 		p.Knobs.BroadcastBytes = 512
+	} else if d.Roll(planPurpose, HashText("bursts")).Ppm(250_000) { // as in production
+		p.Knobs.BroadcastBytes, p.Knobs.TakeBursts = 512, true
 	}
 	if d.Roll(planPurpose, HashText("keep away")).Ppm(250_000) {
 		p.Knobs.KeepAway = Span(time.Second)

@@ -98,6 +98,8 @@ type Knobs struct {
 	Distant bool `json:"distant,omitempty"` // servers have raft.Config.EagerReads and GiveWay, as in production
 
 	BroadcastBytes int `json:"broadcast_bytes,omitempty"` // as in replica.Config. It is so low that a room of three counts as large
+
+	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config
 }
 
 // Op is one thing that a client does when it has done the one before.

@@ -157,7 +157,7 @@ func (w *World) config(s *Server) replica.Config {
 	if !s.Older {
 		cfg.BusyDelay, cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.BusyDelay), time.Duration(w.Plan.Knobs.SlowSave)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = w.Plan.Knobs.Distant, w.Plan.Knobs.Distant
-		cfg.BroadcastBytes = w.Plan.Knobs.BroadcastBytes
+		cfg.BroadcastBytes, cfg.TakeBursts = w.Plan.Knobs.BroadcastBytes, w.Plan.Knobs.TakeBursts
 	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production
 		cfg.OpenCalls, cfg.AnswerBytes, cfg.Share = 0, 0, 0

@@ -30,7 +30,7 @@ type serveFlags struct {
 	data, listen, log, diary        string
 	advertise, peer                 string
 	insecure, attached, noSearch    bool
-	recordPauses                    bool
+	recordPauses, paceLargeRooms    bool
 	ballast, answers, buffers       cli.Size
 	fileCache                       cli.Size
 	requests, share, feeds, guesses int
@@ -92,6 +92,8 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	fl.IntVar(&f.requests, "requests", 1024, "requests that one account may have open; all together 16 times as many")
 	fl.Var(&f.buffers, "buffers", "memory for requests and answers that are on their way, of all clients")
 	fl.IntVar(&f.share, "share", 10, "`percent` of the server's time that one account gets while others are active; 100: no limit")
+	fl.BoolVar(&f.paceLargeRooms, "pace-large-rooms", false,
+		"make an account pause between its messages to large rooms; a burst may then be refused")
 	fl.IntVar(&f.feeds, "feeds", 1024, "feeds that one account may have open; all together 64 times as many")
 	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
 	fl.IntVar(&f.password, "min-password", 0, "on this server, a new password must have `N` characters (default: the cluster's setting)")
@@ -245,7 +247,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web, cfg.TracePauses, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), true, f.recordPauses
-	cfg.NoSearch = f.noSearch
+	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
 	cfg.Tuning.FileGrace, cfg.OpenBucket = f.fileGrace, storage.BucketOpener(f.data)
