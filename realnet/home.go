@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,6 +140,9 @@ const teamPrefix = "parley3-"
 // upkeepPrefix is the same for the settings of level Upkeep.
 const upkeepPrefix = "parley4-"
 
+// anyTokenPrefix also matches those of later versions.
+var anyTokenPrefix = regexp.MustCompile(`^parley[1-9]\d*-`)
+
 // Token is the birth as one word, to be given to the other founders. Whoever has it can pose as one.
 func (b *Birth) Token() string {
 	text, _ := json.Marshal(b.file()) // plain data
@@ -162,6 +166,9 @@ func ParseToken(token string) (Birth, error) {
 		if !ok {
 			rest, ok = strings.CutPrefix(rest, prefix)
 		}
+	}
+	if !ok && anyTokenPrefix.MatchString(rest) {
+		return Birth{}, errors.New("this program is too old for the cluster token: use the first founder's version")
 	}
 	if !ok {
 		return Birth{}, fmt.Errorf("not a cluster token: those begin with %q", tokenPrefix)

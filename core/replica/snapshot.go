@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"hash/crc32"
+	"slices"
 
 	"parley/core/raft"
 	"parley/core/row"
@@ -201,11 +202,34 @@ func (r *snapshotReader) read(tables []*row.Table, fn func(row.Row) error) error
 		return fmt.Errorf("version %d, can read %d", head[len(snapshotMagic)], snapshotVersion)
 	}
 	for _, t := range tables {
+		if err := r.refuseUnknownTable(tables); err != nil {
+			return err
+		}
 		if err := r.readTable(t, fn); err != nil {
 			return err
 		}
 	}
+	if err := r.refuseUnknownTable(tables); err != nil {
+		return err
+	}
 	return r.readEnd()
+}
+
+// refuseUnknownTable fails if a table is next that is none of these. Its piece has the right sum, so it is no damage.
+func (r *snapshotReader) refuseUnknownTable(tables []*row.Table) error {
+	const head = 2 // the kind, and the length of a name of less than 128 bytes
+	next, err := r.peek(head)
+	if err != nil || next[0] != snapshotTable || next[1] >= 0x80 {
+		return err
+	}
+	if next, err = r.peek(head + int(next[1])); err != nil {
+		return err
+	}
+	name := string(next[head:])
+	if slices.ContainsFunc(tables, func(t *row.Table) bool { return t.Name == name }) {
+		return nil
+	}
+	return fmt.Errorf("this program is too old for table %q: use the version that wrote the data, or a later one", name)
 }
 
 // peek gives the next n bytes, without using them; they are valid until the next call. It has a row of any length whole, but never asks for

@@ -126,8 +126,8 @@ func TestALaterTableIsLeftOutWhileItIsEmpty(t *testing.T) {
 		if got, err := read(s, tables); err != nil || len(got) != len(rows) {
 			t.Errorf("at place %d: with a row it reads as %v, %v", at, got, err)
 		}
-		if _, err := read(s, snapshotTables); err == nil {
-			t.Errorf("at place %d: a version that does not know the table reads over its rows", at)
+		if _, err := read(s, snapshotTables); err == nil || !strings.Contains(err.Error(), "this program is too old") {
+			t.Errorf("at place %d: a version that does not know the table says %v", at, err)
 		}
 	}
 }

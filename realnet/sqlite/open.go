@@ -158,7 +158,11 @@ func (c *conn) checkSchema(tables []*row.Table) error {
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(want, got) {
-		return &Refused{Reason: Newer, Text: "its tables are not those of this version",
+		text := "its tables are not those of this version"
+		if len(got) > len(want) {
+			text += ": this program is too old for some of them"
+		}
+		return &Refused{Reason: Newer, Text: text,
 			Hint: "use the version of parleyd that wrote it. If it is this one, the file is damaged: " + hints[LostTail]}
 	}
 	return nil

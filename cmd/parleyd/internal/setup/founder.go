@@ -74,6 +74,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 		if len(birth.Members) == 1 { // scripts may still read the token
 			fmt.Fprintln(io.Err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
 		} else {
+			tellNeededVersion(io, birth.Token())
 			sameData := cli.Either(f.Data == "", "", " --data DIR")
 			fmt.Fprintf(io.Err, "on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n", how.Command, sameData)
 		}
@@ -85,6 +86,17 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	WarnOfAddress(cmd.Context(), io.Err, birth.Address(id), home.Listen)
 	fmt.Fprintf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
 	return nil
+}
+
+// firstReaders has the first release that reads a founders' token, by the token's prefix. All read parley1.
+var firstReaders = map[string]string{"parley2": "0.2", "parley3": "0.3", "parley4": "0.4"}
+
+// tellNeededVersion speaks for older programs, which cannot tell a later token from a wrong one.
+func tellNeededVersion(io cli.Stdio, token string) {
+	prefix, _, _ := strings.Cut(token, "-")
+	if version := firstReaders[prefix]; version != "" {
+		fmt.Fprintf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n", version)
+	}
 }
 
 // birth is the token's, or a new one.
