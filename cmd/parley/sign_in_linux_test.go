@@ -103,7 +103,7 @@ func TestTerminalSecondFactor(t *testing.T) {
 
 	r.script("root", exit.OK, "signup root --password-stdin", "")
 	r.operate(chat.SetRole{Name: "root", Admin: true})
-	r.script("root", exit.OK, "user list", "authenticator app")
+	r.script("root", exit.OK, "user list --json", `"app":true`)
 	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "no second factor")
 	r.script("laptop", exit.Refused, "whoami", "logged out by the administrator root")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)

@@ -41,7 +41,7 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 	}
 	o.sees("domain set next.test"+ca, cli.ExitOK, "made at chat.test stop working under any other name. These people have one: ada")
 	o.sees("domain off", cli.ExitOK, "parleyd user reset-factors NAME")
-	o.sees("user list", cli.ExitOK, "passkey")
+	o.sees("user list --json", cli.ExitOK, `"passkeys":1`)
 	o.sees("user reset-factors ada", cli.ExitOK, "ada has no second factor")
 	if r, _ := phone.Query(patient(t), replica.Whoami{}); r.Code != string(session.NoSession) {
 		t.Errorf("the phone gets %q", r.Code)

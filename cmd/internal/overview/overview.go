@@ -106,8 +106,21 @@ func State(a chat.Account) string {
 	return "offline"
 }
 
-// Remark says what else is to be known of an account: that it is a bot, was imported and has no password yet, or how it signs in.
-func Remark(a chat.Account) string {
+// Remark says what else is to be known of an account: that it is a bot, or was imported and has no password yet.
+// Scripts compare these words, so only a screen also gets who has a bot's token, how a person signs in, and the size
+// of the account's files, which fileSize has in words.
+func Remark(a chat.Account, fileSize string, onScreen bool) string {
+	switch {
+	case !onScreen:
+		return accessOf(chat.Account{Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed})
+	case a.FileBytes == 0:
+		return accessOf(a)
+	}
+	return strings.TrimPrefix(accessOf(a)+", files "+fileSize, ", ")
+}
+
+// accessOf says how an account signs in, unless that is by a password alone.
+func accessOf(a chat.Account) string {
 	switch {
 	case a.TokenHolder != "":
 		return "bot, token given to " + a.TokenHolder
@@ -123,14 +136,6 @@ func Remark(a chat.Account) string {
 		return "company sign-in"
 	}
 	return factorsOf(a)
-}
-
-// RemarkWithFiles adds how much the account's files take, if it has any. size is that in words.
-func RemarkWithFiles(a chat.Account, size string) string {
-	if a.FileBytes == 0 {
-		return Remark(a)
-	}
-	return strings.TrimPrefix(Remark(a)+", files "+size, ", ")
 }
 
 // TokenNote says what to do with a bot's new token.

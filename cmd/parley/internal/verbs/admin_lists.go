@@ -82,7 +82,8 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 			if wanted(a) {
 				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
 					a.Linked, a.Removed, a.App, a.Passkeys}
-				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(overview.RemarkWithFiles(a, format.Size(a.FileBytes))))))
+				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
+				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(remark))))
 			}
 		}
 		if q.From = page.Next; q.From == "" {

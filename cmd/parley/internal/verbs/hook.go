@@ -45,7 +45,7 @@ const defaultHookName = "webhook"
 type hookJSON struct {
 	V      int      `json:"v"`
 	T      string   `json:"t"`     // hook
-	State  string   `json:"state"` // active, stopped, created, taken, revoked; pending: nobody knows yet whether its URL works
+	State  string   `json:"state"` // active, created, taken, revoked; pending: nobody knows yet whether its URL works
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
 	Conv   string   `json:"conv"`
@@ -55,6 +55,8 @@ type hookJSON struct {
 	URL    string   `json:"url,omitempty"`
 	Pos    uint64   `json:"pos,omitempty"`
 	Why    string   `json:"why,omitempty"` // it is stopped
+
+	Stopped bool `json:"stopped,omitempty"` // its state stays active, by which scripts find the webhooks that exist
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
@@ -244,9 +246,9 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		hooks, err := askHooks(ctx, s, room)
 		var rows [][]string
 		for _, h := range hooks {
-			used, stopped := "never used", whyStopped(h)
-			if stopped != "" {
-				stopped = "stopped: " + stopped
+			used, stopped := "never used", ""
+			if why := whyStopped(h); why != "" && s.StdoutIsTerminal() {
+				stopped = "stopped: " + why
 			}
 			if h.LastDate != 0 {
 				used = "last used " + format.Clock(h.LastDate)
@@ -255,9 +257,8 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		}
 		for i, line := range overview.Table(rows) {
 			listed := hookObject(hooks[i], "active")
-			if listed.Why = whyStopped(hooks[i]); listed.Why != "" {
-				listed.State = "stopped"
-			}
+			listed.Why = whyStopped(hooks[i])
+			listed.Stopped = listed.Why != ""
 			r.Add(listed, line)
 		}
 		if slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }) {

@@ -277,9 +277,11 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 		body = "(" + render.Fate(e.AsQuote()) + ")"
 	}
 	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s", e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
-	if editedSince(one) {
+	switch {
+	case !s.StdoutIsTerminal(): // scripts count on two lines for each report
+	case editedSince(one):
 		text += "\n  " + editedSinceReport
-	} else if one.Message.Edited != 0 && !e.Unsent() {
+	case one.Message.Edited != 0 && !e.Unsent():
 		text += "\n  It was last edited before this report."
 	}
 	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e), editedSince(one)}, text)

@@ -279,7 +279,7 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 		var rows [][]string
 		for _, person := range all {
 			if p := personObject(person); p.matches(words) && (p.Online || !onlyOnline) {
-				found, rows = append(found, p), append(rows, p.cells(person.Unclaimed && s.StdoutIsTerminal()))
+				found, rows = append(found, p), append(rows, p.cells(personState(person, s.StdoutIsTerminal())))
 			}
 		}
 		for i, line := range overview.Table(rows) {
@@ -300,15 +300,19 @@ func (p personJSON) matches(words string) bool {
 	return !slices.ContainsFunc(strings.Fields(format.Plain(words)), func(word string) bool { return !strings.Contains(text, word) })
 }
 
+// personState is only online or offline in a pipe, where scripts know no other word.
+func personState(p chat.Person, onScreen bool) string {
+	if onScreen && p.Unclaimed && !p.Suspended {
+		return notHereYet
+	}
+	return overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended && onScreen})
+}
+
 // cells is a row of the directory. What the person cannot choose stands first, so that a display name cannot pose as it.
-func (p personJSON) cells(unclaimed bool) []string {
+func (p personJSON) cells(state string) []string {
 	status := safe.Line(p.Status, chat.MaxStatus)
 	if status != "" {
 		status = "status: " + status
-	}
-	state := overview.State(chat.Account{Online: p.Online, Suspended: p.Suspended})
-	if unclaimed && !p.Suspended {
-		state = notHereYet
 	}
 	return []string{safe.Text(p.Name), p.roleText(), state,
 		safe.Line(p.DisplayName, chat.MaxDisplayName), safe.Line(p.Title, chat.MaxTitle), status}

@@ -281,6 +281,14 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 	return err
 }
 
+// roomLine describes a room. A pipe gets only the facts that scripts have always found there.
+func roomLine(s *cluster.Session, room chat.Summary) string {
+	if !s.StdoutIsTerminal() {
+		room.Guests, room.OwnersOnly, room.AutoJoin = 0, false, false
+	}
+	return render.RoomLine(room)
+}
+
 func listRooms(mine, archived bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		var rooms []chat.Summary
@@ -297,7 +305,7 @@ func listRooms(mine, archived bool) cluster.Job {
 		}
 		width := nameColumns(rooms)
 		for _, c := range rooms {
-			r.Add(render.RoomObject(c), overview.Pad(safe.Text(c.FullName()), width)+"  "+render.RoomLine(c))
+			r.Add(render.RoomObject(c), overview.Pad(safe.Text(c.FullName()), width)+"  "+roomLine(s, c))
 		}
 		if len(rooms) == 0 && err == nil {
 			r.Notes = append([]string{"no rooms"}, guestNotes(ctx, s)...)
@@ -333,7 +341,8 @@ func listMembers(room string) cluster.Job {
 		for _, m := range l.Members {
 			names = append(names, m.Name)
 		}
-		if s.StdoutIsTerminal() {
+		onScreen := s.StdoutIsTerminal() // scripts look for bare names
+		if onScreen {
 			unclaimed = s.Unclaimed(ctx, names)
 		}
 		for _, m := range l.Members {
@@ -341,10 +350,10 @@ func listMembers(room string) cluster.Job {
 			if m.Owner {
 				text += " (owner)"
 			}
-			if m.Guest {
+			if m.Guest && onScreen {
 				text += " (guest)"
 			}
-			if m.Suspended {
+			if m.Suspended && onScreen {
 				text += " (suspended)"
 			}
 			if slices.Contains(unclaimed, m.Name) {

@@ -112,6 +112,8 @@ type roomInfoJSON struct {
 	History  string   `json:"history"` // public, shared or since joining
 	Owners   []string `json:"owners"`
 	OldNames []string `json:"old_names"`
+
+	SuspendedOwners []string `json:"suspended_owners,omitempty"`
 }
 
 func describeRoom(where chat.Where) cluster.Job {
@@ -122,7 +124,7 @@ func describeRoom(where chat.Where) cluster.Job {
 		}
 		room := l.Conversations[0]
 		rule, sentence := historyRule(room)
-		info := roomInfoJSON{render.RoomObject(room), rule, []string{}, append([]string{}, l.OldNames...)}
+		info := roomInfoJSON{render.RoomObject(room), rule, []string{}, append([]string{}, l.OldNames...), nil}
 		var owners []string
 		for _, m := range l.Members {
 			if !m.Owner {
@@ -130,12 +132,15 @@ func describeRoom(where chat.Where) cluster.Job {
 			}
 			info.Owners, owners = append(info.Owners, m.Name), append(owners, m.Name)
 			if m.Suspended {
+				info.SuspendedOwners = append(info.SuspendedOwners, m.Name)
+			}
+			if m.Suspended && s.StdoutIsTerminal() {
 				owners[len(owners)-1] += " (suspended)"
 			}
 		}
 		list := func(names []string) string { return safe.Text(cmp.Or(strings.Join(names, ", "), "none")) }
 		r.Add(info, fmt.Sprintf("%s: %s\nowners:    %s\nold names: %s\nhistory:   %s\nretention: %s",
-			safe.Text(room.FullName()), render.RoomLine(room), list(owners), list(info.OldNames), sentence, overview.Retention(room.RetentionSec)))
+			safe.Text(room.FullName()), roomLine(s, room), list(owners), list(info.OldNames), sentence, overview.Retention(room.RetentionSec)))
 		return r, nil
 	}
 }

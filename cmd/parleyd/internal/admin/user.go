@@ -132,10 +132,13 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "accounts": accounts})
 	}
+	out, isFile := f.io.Out.(*os.File)
+	onScreen := isFile && term.IsTerminal(int(out.Fd()))
 	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, overview.RemarkWithFiles(a, cli.Size(a.FileBytes).Rounded()))
+		remark := overview.Remark(a, cli.Size(a.FileBytes).Rounded(), onScreen)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, remark)
 	}
 	return t.Flush()
 }
