@@ -109,7 +109,7 @@ var rooms = []room{
 	{name: "internal/passkeytest"},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
-	{name: "realnet/slack", ours: "realnet/emoji", tests: "core/chat " + examples + " " + rapid},
+	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
 	{name: "internal/openid", ours: "core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/wire"
@@ -41,6 +42,21 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	}
 	s.guests.connLoggedIn(conn.guest)
 	return r, nil
+}
+
+// Disarm is chat.Disarm for the body of a post, by the present members of its conversation.
+func (g *Gateway) Disarm(ctx context.Context, q replica.Post, literals []int) (string, error) {
+	type rules struct {
+		maxBody  int
+		mentions func(string) bool
+	}
+	r, err := readChat(ctx, g.server, func(s *chat.State) rules {
+		return rules{s.Settings().MaxBody, s.Mentionable(q.Hash, chat.CutText(q.To, 1<<10))} // no name is longer
+	})
+	if err != nil {
+		return "", err
+	}
+	return chat.Disarm(q.Body, literals, r.maxBody, r.mentions), nil
 }
 
 // postUntilDecided gives the last reply.

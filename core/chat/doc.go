@@ -51,6 +51,7 @@
 // notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go own_count.go mention.go mention_list.go mention_shared.go
+//	mention_disarm.go
 //
 // Rooms: rooms, groups and their members. They may use accounts, messages and feeds, and tell notifications of messages and of
 // members who go.

@@ -2,7 +2,6 @@ package slack
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 )
 
@@ -24,13 +23,13 @@ func (n Names) block(b node, depth int) string {
 	switch b.text("type") {
 	case "mrkdwn":
 		if b.flag("verbatim") { // only what is in angle brackets mentions
-			return n.mrkdwn(withoutMentions(b.text("text"), "<|"))
+			return n.mrkdwn(verbatim(b.text("text")))
 		}
 		return n.mrkdwn(b.text("text"))
 	case "plain_text":
-		return withoutMentions(unescape(b.text("text")), "")
+		return literal(unescape(b.text("text")))
 	case "raw_text":
-		return withoutMentions(b.text("text"), "")
+		return literal(b.text("text"))
 	case "markdown":
 		return b.text("text")
 	case "raw_number":
@@ -62,23 +61,7 @@ func (n Names) block(b node, depth int) string {
 }
 
 func captionOf(b node) string {
-	return withoutMentions(cmp.Or(b.text("title"), b.text("alt_text")), "")
-}
-
-var addressOrAt = regexp.MustCompile(`@[\w.-]|\bhttps?://[\w./:%?=&#+~@-]+`)
-
-// withoutMentions is for text in which Slack mentions nobody. An @ that would begin a name becomes a wide one, as in the names of files,
-// unless it follows one of the characters in keptAfter.
-func withoutMentions(text, keptAfter string) string {
-	var out strings.Builder
-	done := 0
-	for _, match := range addressOrAt.FindAllStringIndex(text, -1) {
-		if at, before := match[0], lastRune(text[:match[0]]); text[at] == '@' && !isAlphanumeric(before) && !strings.ContainsRune(keptAfter, before) {
-			out.WriteString(text[done:at] + "＠")
-			done = at + 1
-		}
-	}
-	return out.String() + text[done:]
+	return literal(cmp.Or(b.text("title"), b.text("alt_text")))
 }
 
 // context is a line of small print. Its pictures are icons.
@@ -98,7 +81,7 @@ func (n Names) actions(elements []node) string {
 	for _, e := range elements {
 		for _, choice := range append(e.list("options"), e) {
 			if url := choice.text("url"); url != "" {
-				links = append(links, n.link(withoutMentions(choice.text("text"), ""), url))
+				links = append(links, n.link(literal(choice.text("text")), url))
 			}
 		}
 	}
@@ -107,7 +90,7 @@ func (n Names) actions(elements []node) string {
 
 // table writes a line for each row. A code block could align the columns, but would show no links and no mentions.
 func (n Names) table(t node, depth int) string {
-	out := []string{bold(withoutMentions(unescape(t.text("caption")), ""))}
+	out := []string{bold(literal(unescape(t.text("caption"))))}
 	rows, _ := t["rows"].([]any)
 	for _, row := range rows {
 		cells := n.each(nodes(row), depth)

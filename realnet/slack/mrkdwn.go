@@ -159,7 +159,7 @@ func (n Names) reference(s string) (r reference, size int) {
 		if find != nil {
 			known = find(id)
 		}
-		return reference{text: sign + cmp.Or(known, strings.TrimPrefix(label, sign), id), isName: true}
+		return reference{text: sign + cmp.Or(known, strings.TrimPrefix(unmarked(label), sign), id), isName: true}
 	}
 	command, argument, _ := strings.Cut(target, "^")
 	switch {
@@ -236,14 +236,15 @@ func link(label, url string) string {
 	}
 	label = oneLine(label)
 	scheme, rest, _ := strings.Cut(url, ":")
+	repeats := func(part string) bool { return unmarked(label) == unmarked(part) }
 	switch {
-	case isWeb(url) && (label == "" || label == url):
+	case isWeb(url) && (label == "" || repeats(url)):
 		return address(url)
 	case label == "" && strings.EqualFold(scheme, "mailto"):
 		return rest
-	case label == "" || label == url:
-		return url
-	case label == rest, hasPrefix(label, "www.") && "//"+label == rest: // Slack has made the link from what was typed
+	case label == "" || repeats(url):
+		return cmp.Or(label, url)
+	case repeats(rest), hasPrefix(label, "www.") && unmarked("//"+label) == unmarked(rest): // Slack has made the link from what was typed
 		return label
 	case strings.ContainsAny(label, "[]") || !isWeb(url) && !strings.EqualFold(scheme, "mailto"):
 		return label + " (" + address(url) + ")"
@@ -259,7 +260,7 @@ var plainParentheses = regexp.MustCompile(`^(?:[^()]|\([^()]*\))*$`)
 func address(url string) string {
 	oddParentheses := strings.ContainsAny(url, "()") && !plainParentheses.MatchString(url)
 	var out strings.Builder
-	for _, r := range url {
+	for _, r := range unmarked(url) {
 		if inAddress(r) && !(oddParentheses && (r == '(' || r == ')')) {
 			out.WriteRune(r)
 			continue

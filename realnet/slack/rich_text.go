@@ -65,8 +65,8 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 	if len(styles) == 0 {
 		for _, r := range runs {
 			text := run(r)
-			if r.text("type") == "text" && !r.child("style").flag("code") { // mentions are runs of their own
-				text = withoutMentions(text, "")
+			if r.text("type") == "text" { // mentions are runs of their own
+				text = literal(text)
 			}
 			out.WriteString(text)
 		}

@@ -7,8 +7,11 @@ package slack
 import (
 	"bytes"
 	"encoding/json"
+	"math"
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat"
 )
 
 // Content is what a message says. Embed it in the struct into which a message or a webhook's payload is decoded.
@@ -43,8 +46,18 @@ type Names struct {
 
 // Text gives the message as Parley's text, or "" if it shows nothing. The text is valid UTF-8 without NUL and without Slack's
 // tokens, and may have any length. The previews of links are kept only if the message is from a program.
+//
+// Where Slack takes @here, @channel or @everyone literally, they get a wide ＠. Text does not know who will read the
+// message, so other names keep their @: see TextAndLiterals.
 func (c Content) Text(names Names, fromProgram bool) string {
-	text := ""
+	text, literals := c.TextAndLiterals(names, fromProgram)
+	reachesMany := func(name string) bool { return chat.ReachOf("@"+name) != chat.ReachesNamed }
+	return chat.Disarm(text, literals, math.MaxInt, reachesMany)
+}
+
+// TextAndLiterals is Text with every @ as it was sent. It also returns the offsets of those that Slack takes literally,
+// as in plain_text, for chat.Disarm.
+func (c Content) TextAndLiterals(names Names, fromProgram bool) (text string, literals []int) {
 	if fromProgram || strings.TrimSpace(string(c.Body)) == "" || !onlyRichText(c.Blocks) {
 		text = names.blocks(decodeList(c.Blocks), 0)
 	}
@@ -57,7 +70,7 @@ func (c Content) Text(names Names, fromProgram bool) string {
 			parts = append(parts, names.attachment(a))
 		}
 	}
-	return strings.TrimSpace(Redact(clean(lines(parts...))))
+	return takeLiterals(strings.TrimSpace(Redact(clean(lines(parts...)))))
 }
 
 // onlyRichText says whether blocks are such as Slack's own editor makes. It writes the same into the text, which is faster to read.
@@ -74,8 +87,11 @@ func onlyRichText(blocks json.RawMessage) bool {
 	return true
 }
 
+// withoutNUL keeps only the marks of literals.
+var withoutNUL = strings.NewReplacer(literalAt, literalAt, "\x00", "").Replace
+
 func clean(text string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(strings.ToValidUTF8(text, "\ufffd"), "\x00", ""), "\r\n", "\n")
+	return strings.ReplaceAll(withoutNUL(strings.ToValidUTF8(text, "\ufffd")), "\r\n", "\n")
 }
 
 // lines puts each part that is not blank on lines of its own.

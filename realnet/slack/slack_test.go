@@ -119,7 +119,7 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 		{"type": "image", "alt_text": "a cat", "slack_file": {"url": "https://files.slack.com/cat.png?t=xoxe-1"}},
 		{"type": "video", "title": {"text": "film"}, "video_url": "https://v.example"}, {"type": "markdown", "text": "**m** &amp;"},
 		{"type": "of_next_year", "title": {"type": "plain_text", "text": "T"}, "body": {"type": "mrkdwn", "text": "B"}}]}`,
-		program: "<＠U1> &\n[o](https://o.example)\n@ada · now\n[A](https://a.example)\n[a cat](https://files.slack.com/cat.png)\n[film](https://v.example)\n**m** &amp;\n*T*\nB"},
+		program: "<@U1> &\n[o](https://o.example)\n@ada · now\n[A](https://a.example)\n[a cat](https://files.slack.com/cat.png)\n[film](https://v.example)\n**m** &amp;\n*T*\nB"},
 	{name: "blocks that show nothing", json: `{"text": "fallback", "blocks": [{"type": "call"}]}`, program: "fallback"},
 	{name: "a pasted table", json: `{"text": "see", "attachments": [{"fallback": "[no preview available]", "blocks": [{"type": "table", "rows": [
 		[{"type": "raw_text", "text": "who"}, null, {"type": "raw_number", "value": 2}],
@@ -132,7 +132,7 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 	{name: "a person's rich text is in the text too", json: `{"text": "text", ` + rich(section(`{"type": "text", "text": "rich"}`))[1:], program: "rich", person: "text"},
 	{name: "styles", json: rich(section(`{"type": "text", "text": "a "}, {"type": "text", "text": "b ", "style": {"bold": true}},
 		{"type": "text", "text": "c\nd", "style": {"bold": true, "italic": 1}}, {"type": "text", "text": " un"}, {"type": "text", "text": "seen", "style": {"strike": true}},
-		{"type": "text", "text": " <@U1> "}, {"type": "text", "text": "x < y", "style": {"code": true}}`)), program: "a *b _c_*\n*_d_* unseen <＠U1> `x < y`"},
+		{"type": "text", "text": " <@U1> "}, {"type": "text", "text": "x < y", "style": {"code": true}}`)), program: "a *b _c_*\n*_d_* unseen <@U1> `x < y`"},
 	{name: "runs", json: rich(section(`{"type": "broadcast", "range": "here"}, {"type": "usergroup", "usergroup_id": "S1"}, {"type": "text", "text": " "},
 		{"type": "channel", "channel_id": "C1"}, {"type": "emoji", "name": "wave", "skin_tone": 4}, {"type": "emoji", "name": "ours"},
 		{"type": "link", "url": "https://a.example/?a|b", "text": "<a>"}, {"type": "date", "timestamp": 0}, {"type": "color", "value": "#fff"}`)),
@@ -213,5 +213,35 @@ func BenchmarkHardTexts(b *testing.B) {
 				Mrkdwn(text, userID, channelID)
 			}
 		})
+	}
+}
+
+// Wherever Slack takes an @ literally, it changes only if it would mention somebody.
+func TestLiteralAtSigns(t *testing.T) {
+	const sent, disarmed = "@acme/widgets |@here", "@acme/widgets |＠here"
+	rich := func(runs string) string { return `{"type": "rich_text", "elements": [{"elements": [` + runs + `]}]}` }
+	for _, c := range []struct{ block, want string }{
+		{`{"type": "plain_text", "text": "TEXT"}`, disarmed},
+		{`{"type": "raw_text", "text": "TEXT"}`, disarmed},
+		{`{"type": "mrkdwn", "text": "TEXT"}`, sent},
+		{`{"type": "mrkdwn", "verbatim": true, "text": "TEXT <@U1> <@U9|@cy> <!here|@here>"}`, disarmed + " @ada @cy @here"},
+		{`{"type": "mrkdwn", "verbatim": true, "text": "<www.a.example/@here>"}`, "www.a.example/@here"},
+		{`{"type": "mrkdwn", "verbatim": true, "text": "` + "`TEXT`" + `"}`, "`" + sent + "`"},
+		{`{"type": "header", "text": {"type": "plain_text", "text": "TEXT"}}`, "*" + disarmed + "*"},
+		{`{"type": "table", "caption": "TEXT"}`, "*" + disarmed + "*"},
+		{`{"type": "image", "alt_text": "TEXT"}`, disarmed},
+		{`{"type": "video", "alt_text": "TEXT", "video_url": "https://a.example"}`, "[" + sent + "](https://a.example)"},
+		{`{"type": "actions", "elements": [{"text": "TEXT", "url": "https://a.example"}]}`, "[" + sent + "](https://a.example)"},
+		{`{"type": "actions", "elements": [{"text": "TEXT", "url": "tel:1"}]}`, disarmed + " (tel:1)"},
+		{`{"type": "image", "alt_text": "https://a.example/@b", "image_url": "https://a.example/@b"}`, "https://a.example/@b"},
+		{rich(`{"type": "text", "text": "TEXT"}`), disarmed},
+		{rich(`{"type": "text", "text": "TEXT", "style": {"code": true}}`), "`" + sent + "`"},
+		{rich(`{"type": "text", "text": "@"}, {"type": "text", "text": "here"}`), "＠here"},
+		{rich(`{"type": "text", "text": "me"}, {"type": "text", "text": "@here"}`), "me@here"},
+	} {
+		content := Content{Blocks: []byte("[" + strings.ReplaceAll(c.block, "TEXT", sent) + "]")}
+		if got := content.Text(names, true); got != c.want {
+			t.Errorf("%s is %q, want %q", c.block, got, c.want)
+		}
 	}
 }

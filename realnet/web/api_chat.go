@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -40,13 +41,26 @@ func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Rep
 	return replica.Reply{}, refusal
 }
 
-// text converts what a request says into Parley's text.
-func (c *apiCall) text(argument string) (text string, _ error) {
+// text returns what a request says in a conversation, cut to most bytes.
+func (c *apiCall) text(argument string, in apiChannel, most int) (string, error) {
+	text, err := c.convertText(argument)
+	if err != nil || len(text.literals) == 0 {
+		return chat.CutText(text.body, most), err
+	}
+	var mentions func(string) bool
+	if err := c.lookAt(!c.current, func(v botView) { mentions = v.state.Mentionable(c.hash, in.Name) }); err != nil {
+		return "", err
+	}
+	return chat.Disarm(text.body, text.literals, most, mentions), nil
+}
+
+// convertText converts what a request says into Parley's text.
+func (c *apiCall) convertText(argument string) (text convertedText, _ error) {
 	ids := slackIDs{wanted: map[string]bool{}, known: map[string]string{}}
 	convert := func() error {
 		return c.inTurn(c.h.converting, len(c.args[argument])+len(c.args["blocks"])+len(c.args["attachments"])+len(c.args["markdown_text"]), func() error {
 			content, err := c.args.content(argument)
-			text = content.Text(ids.names(), true)
+			text.body, text.literals = content.TextAndLiterals(ids.names(), true)
 			return err
 		})
 	}
@@ -83,12 +97,12 @@ func (c *apiCall) draft(channel, textArgument string, fileNames ...string) (d ap
 	if d.in, err = c.channel(channel); err != nil || d.in.Archived {
 		return d, cmp.Or(err, errArchived)
 	}
-	text, err := c.text(textArgument)
+	room := max(c.maxBody-len(chat.WithFiles(" ", fileNames...))+1, 0)
+	text, err := c.text(textArgument, d.in, room)
 	if err != nil {
 		return d, err
 	}
-	room := max(c.maxBody-len(chat.WithFiles(" ", fileNames...))+1, 0)
-	if d.send = (chat.Send{To: d.in.Name, Body: chat.WithFiles(chat.CutText(text, room), fileNames...)}); d.send.Body == "" {
+	if d.send = (chat.Send{To: d.in.Name, Body: chat.WithFiles(text, fileNames...)}); d.send.Body == "" {
 		return d, refusedAs("no_text", "")
 	}
 	if d.in.byID {
@@ -160,7 +174,7 @@ func (c *apiCall) updateMessage() (object, error) {
 	in, m, err := c.target("ts")
 	text := ""
 	if err == nil {
-		text, err = c.text("text")
+		text, err = c.text("text", in, math.MaxInt)
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(text, m.Files.Names()...)}
 	if err == nil && len(edit.Body) > c.maxBody {

@@ -32,8 +32,14 @@ type payload struct {
 	Channel slack.String `json:"channel"`
 }
 
+// convertedText is what slack.Content.TextAndLiterals returns.
+type convertedText struct {
+	body     string
+	literals []int
+}
+
 // readPayload gives the text of a request, and the conversation that it names, if any. Only a bot's post goes there.
-func readPayload(contentType string, body []byte, names slack.Names) (to, text string, err error) {
+func readPayload(contentType string, body []byte, names slack.Names) (to string, text convertedText, err error) {
 	p, ok := decodeJSON(toUTF8(contentType, body))
 	if !ok { // the charset may be wrong, too
 		p, ok = decodeJSON(body)
@@ -42,7 +48,7 @@ func readPayload(contentType string, body []byte, names slack.Names) (to, text s
 		p, ok = decodeForm(contentType, body)
 	}
 	if !ok {
-		return "", "", errInvalidPayload
+		return "", text, errInvalidPayload
 	}
 	channel := string(p.Channel)
 	if names.Channel != nil && names.Channel(channel) != "" {
@@ -50,7 +56,8 @@ func readPayload(contentType string, body []byte, names slack.Names) (to, text s
 	} else if names.User != nil && names.User(channel) != "" {
 		channel = "@" + names.User(channel)
 	}
-	return conversationOf(channel), p.Text(names, true), nil
+	text.body, text.literals = p.TextAndLiterals(names, true)
+	return conversationOf(channel), text, nil
 }
 
 // toUTF8 reads the charset that a content type declares. Without one, what is not UTF-8 is taken for Windows-1252, as PowerShell 5 sends it.

@@ -59,7 +59,8 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 func TestPayloadsOfSenders(t *testing.T) {
 	imported := slackIDs{map[string]bool{}, map[string]string{"U1": "ada", "C1": "#ops"}}
 	for _, p := range payloads {
-		to, text, err := readPayload(p.contentType, []byte(p.body), imported.names())
+		to, read, err := readPayload(p.contentType, []byte(p.body), imported.names())
+		text := chat.Disarm(read.body, read.literals, maxPayload, func(string) bool { return true })
 		if err != nil {
 			text = "invalid"
 		}
@@ -75,13 +76,14 @@ func FuzzHookPayload(f *testing.F) {
 		f.Add(p.contentType, []byte(p.body))
 	}
 	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
-		to, text, err := readPayload(contentType, body, slack.Names{})
+		to, read, err := readPayload(contentType, body, slack.Names{})
+		text := read.body
 		if !utf8.ValidString(to) || !utf8.ValidString(text) || strings.Contains(to+text, "\x00") || err != nil && to+text != "" {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
 		if len(body) > 0 && body[0] == '{' {
-			if _, marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{}); marked != text {
-				t.Errorf("%q, but %q after a byte-order mark", text, marked)
+			if _, marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{}); marked.body != text {
+				t.Errorf("%q, but %q after a byte-order mark", text, marked.body)
 			}
 		}
 	})

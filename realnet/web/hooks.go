@@ -131,10 +131,19 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 		return invalidPayload
 	case err != nil:
 		return tryAgain("the server is reading other large payloads", 0)
-	case text == "":
+	case text.body == "":
 		return noText
 	}
-	return send(replica.Post{Key: postKey(r.Header, text), To: to, Body: text})
+	post := replica.Post{Hash: trust.TokenHash(token), Key: postKey(r.Header, text.body), To: to, Body: text.body}
+	if len(text.literals) > 0 {
+		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
+			return checked
+		}
+		if post.Body, err = h.gateway.Disarm(ctx, post, text.literals); err != nil {
+			return tryAgain("the server reaches no majority", 0)
+		}
+	}
+	return send(post)
 }
 
 // slackIDs are the ids of people and channels that a payload has, and the names under which they were imported.
@@ -158,13 +167,13 @@ func (ids *slackIDs) names() slack.Names {
 	return slack.Names{User: func(id string) string { return find(id, false) }, Channel: func(id string) string { return find(id, true) }}
 }
 
-func (h *handler) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to, text string, err error) {
+func (h *handler) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to string, text convertedText, err error) {
 	if len(body) > largePayload {
 		select {
 		case h.converting <- struct{}{}:
 			defer func() { <-h.converting }()
 		case <-ctx.Done():
-			return "", "", ctx.Err()
+			return "", text, ctx.Err()
 		}
 	}
 	return readPayload(contentType, body, names)

@@ -78,7 +78,7 @@ func (a *amendment) apply() error {
 		}
 	case newText:
 		a.note.edited = a.e.edited
-	case a.e.edited == head.note.edited && len(a.have) == 1 && a.e.sum == sumOf(text) && textIn(head.Body) != textIn(text):
+	case a.e.edited == head.note.edited && len(a.have) == 1 && a.e.sum == sumOf(text) && !sameText(textIn(head.Body), textIn(text)):
 		t.tally.otherTexts++
 	}
 	if a.note.ts, a.note.parts = a.e.ts, len(a.have); newText || !revised && (last.note.parts > len(a.have) && last.note.edited == a.e.edited || a.mayBeCut(last)) {
@@ -243,7 +243,7 @@ func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
 		namesakes := slices.DeleteFunc(slices.Clone(files), func(g *file) bool { return g.name != f.name })
 		return f.isDue() && strings.Count(m.Body, chat.WithFiles("", f.name)) < len(namesakes)
 	})
-	if m.Basis.Revised || !unnamed && (!newText || m.Edited && textIn(text) == textIn(m.Body)) {
+	if m.Basis.Revised || !unnamed && (!newText || m.Edited && sameText(textIn(text), textIn(m.Body))) {
 		return ""
 	}
 	body := cmp.Or(withLines(text, files, func(f *file) bool { return f.id != 0 || f.isDue() }), emptyPart)

@@ -307,7 +307,7 @@ func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
 	sameText := func(m *stored) bool {
 		byOrder := len(list) <= len(unpaired) && (revised || c.isNewerEdit(e, m)) // none is deleted, and after an edit texts can mislead
 		unknown := m.Basis.Revised || e.is(isMissing) && !m.Basis.Unsent
-		return c.mayBeBy(e, m) && !unknown && !byOrder && textIn(m.Body) == textIn(want.parts[0].text)
+		return c.mayBeBy(e, m) && !unknown && !byOrder && sameText(textIn(m.Body), textIn(want.parts[0].text))
 	}
 	from := slices.IndexFunc(list, sameText)
 	if onlyCertain && (from < 0 || slices.ContainsFunc(list[from+1:], sameText)) {

@@ -58,8 +58,8 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 		return nil
 	}
 	want := c.convert(c.t, &edited, record)
-	sameText := slices.EqualFunc(have, want.parts, func(m *stored, p part) bool { return textIn(m.Body) == p.text })
-	if sameText && !head.Edited && !bool(record.Edited.Is) { // Slack has only added a link preview
+	sameParts := slices.EqualFunc(have, want.parts, func(m *stored, p part) bool { return sameText(textIn(m.Body), p.text) })
+	if sameParts && !head.Edited && !bool(record.Edited.Is) { // Slack has only added a link preview
 		return nil
 	}
 	if want.Author = was.Author; was.Placement != chat.InConversation {

@@ -301,3 +301,22 @@ func FuzzMessageNote(f *testing.F) {
 		}
 	})
 }
+
+// Imported messages mention nobody, so they keep each @. What 0.4 has stored with ＠ is still the same message.
+func TestImportKeepsAtSigns(t *testing.T) {
+	saying := func(text string) export {
+		return team(record(1, "U1", text, fmt.Sprintf(`"blocks":[{"type":"plain_text","text":%q}]`, text)))
+	}
+	const text = "@acme/widgets @bob @here"
+	for _, stored := range []string{text, strings.ReplaceAll(text, "@", "＠")} {
+		c := newCluster(t)
+		c.imports(saying(stored), Options{})
+		if shown := c.shown(); !strings.Contains(shown, stored) {
+			t.Errorf("%q is not in\n%s", stored, shown)
+		}
+		want, got := c.runs((*Export).Verify, saying(stored), Options{}), c.runs((*Export).Verify, saying(text), Options{})
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("the verdict on %q differs:\n%s", stored, diff)
+		}
+	}
+}

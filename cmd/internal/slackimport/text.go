@@ -18,7 +18,7 @@ func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string
 	if exact := strings.ReplaceAll(string(m.Parley.Is.Text), "\x00", ""); exact != "" {
 		return exact
 	}
-	text := m.Text(names, fromProgram)
+	text, _ := m.TextAndLiterals(names, fromProgram) // imported messages mention nobody
 	if text == "" && m.Comment.Present {
 		text = convert(m.Comment.Is.Text, names)
 	}
@@ -26,6 +26,11 @@ func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string
 		text = "A huddle"
 	}
 	return text
+}
+
+// sameText takes ＠ for @, because version 0.4 has imported plain text with the wide one.
+func sameText(a, b string) bool {
+	return strings.ReplaceAll(a, "＠", "@") == strings.ReplaceAll(b, "＠", "@")
 }
 
 func convert[T ~string](text T, names slack.Names) string {

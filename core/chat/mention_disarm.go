@@ -1,0 +1,76 @@
+package chat
+
+// Programs can send text in which an @ is meant literally. It becomes a wide ＠, but only where it would mention
+// somebody, so that a command such as "npm install @acme/widgets" can be copied. This happens before the log.
+
+import "strings"
+
+// Disarm cuts a text to most bytes, as CutText does, and makes sure that the @ at the offsets in literals mention
+// nobody. The offsets ascend. mentions says whether a name behind an @ would reach anybody.
+func Disarm(text string, literals []int, most int, mentions func(name string) bool) string {
+	for { // ＠ is longer than @, and each cut may shorten a name, or take away the end of code or of a link
+		text, literals = disarmOnce(CutText(text, most), literals, mentions)
+		if len(text) <= most {
+			return text
+		}
+	}
+}
+
+// disarmOnce reads a text as mentioned does. It also returns the new offsets of the literals that stay.
+func disarmOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
+	var out strings.Builder
+	at, done := 0, 0
+	for _, literal := range literals {
+		if literal >= len(text) {
+			break
+		}
+		for at < literal {
+			at += max(mentionLength(text, at), unmentioning(text, at, NewestLevel), 1)
+		}
+		reaches := false
+		if at == literal {
+			for name := range mentioned(text[at:at+mentionLength(text, at)], NewestLevel) {
+				reaches = reaches || mentions(name)
+			}
+		}
+		if reaches {
+			out.WriteString(text[done:at] + "＠")
+			at, done = at+1, at+1
+		} else {
+			kept = append(kept, out.Len()+literal-done)
+		}
+	}
+	return out.String() + text[done:], kept
+}
+
+// mentionLength is the length of the @ and the name that begin at text[at], or 0.
+func mentionLength(text string, at int) int {
+	if text[at] != '@' || at > 0 && alphanumeric(text[at-1]) {
+		return 0
+	}
+	end := at + 1
+	for end < len(text) && (alphanumeric(text[end]) || oneOf(text[end], ".-_")) {
+		end++
+	}
+	return end - at
+}
+
+// Mentionable returns Disarm's test of names for a Post with this Hash and To. The test does not read the state again,
+// so any goroutine may call it.
+func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
+	r, keys := s.room(Where{Name: to}), map[string]bool{}
+	if p := s.programs.byHash[hash]; p != nil && p.room != 0 {
+		r = s.roomByID(p.room)
+	}
+	if r != nil {
+		for _, m := range r.members {
+			keys[m.account.key] = true
+		}
+	} else { // one person, or the people of a group
+		for name := range strings.SplitSeq(to, ",") {
+			keys[fold(name)] = true
+		}
+	}
+	hasMembers := r != nil || IsGroup(to)
+	return func(name string) bool { return keys[fold(name)] || hasMembers && ReachOf("@"+name) != ReachesNamed }
+}
