@@ -37,7 +37,7 @@ import (
 // Version is that of the first release. BuildVersion tells builds apart.
 const Version = "0.1.0"
 
-// BuildVersion tells this program from other builds. It is the git tag, or else the commit's pseudo-version.
+// BuildVersion tells this program from other builds. It is the git tag, or else the next release with "-dev" and the commit.
 // If there were uncommitted changes, or Go recorded no commit, it ends with a checksum of the build ID.
 func BuildVersion() string { return buildinfo.Version() }
 

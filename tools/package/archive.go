@@ -59,8 +59,5 @@ func (r *release) writeDeb(w io.Writer, arch string, list []file) error {
 
 // debianVersion makes dpkg order a pre-release or pseudo-version before its release, as Go does.
 func debianVersion(version string) string {
-	if strings.HasPrefix(version, "devel") {
-		return "0~" + version
-	}
 	return strings.ReplaceAll(strings.Replace(version, "-", "~", 1), "-", ".")
 }
