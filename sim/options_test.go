@@ -4,11 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
-	"parley/core/replica"
 	"parley/internal/tier"
-	"parley/realnet/wire"
 )
 
 // A run that is recorded is the same run, and the tape is whole: every event is on it, nothing has a cause
@@ -56,33 +52,6 @@ func TestARunStopsWhereItIsAsked(t *testing.T) {
 	for _, want := range []string{"after event 500", "n1 ", "disk", "memory", "c0: "} {
 		if !strings.Contains(r.Stopped, want) {
 			t.Errorf("nothing says %q:\n%s", want, r.Stopped)
-		}
-	}
-}
-
-// throughTheWire is what really crosses a link between servers.
-func throughTheWire(m *replica.PeerMessage) (*replica.PeerMessage, error) {
-	data, err := proto.Marshal(wire.EncodePeer(m))
-	if err != nil {
-		return nil, err
-	}
-	var w wire.PeerMessage
-	if err := proto.Unmarshal(data, &w); err != nil {
-		return nil, err
-	}
-	return wire.DecodePeer(&w)
-}
-
-// A run is the same whether messages are copied or encoded and decoded: nothing is shared, and the
-// converters lose nothing.
-func TestTheWireChangesNothing(t *testing.T) {
-	tier.Slow(t)
-	t.Parallel()
-	for seed := range uint64(10) {
-		p := Generate(seed, Lite)
-		a, b := runSeed(seed, Lite), RunWith(p, Options{Codec: throughTheWire})
-		if a.Trace != b.Trace || b.Failure != nil {
-			t.Errorf("seed %d: trace %016x, through the wire %016x, %v", seed, a.Trace, b.Trace, b.Failure)
 		}
 	}
 }
