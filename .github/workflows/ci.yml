@@ -10,9 +10,32 @@ on:
 permissions:
   contents: read
 jobs:
-  all:
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
+  # Runners are named by version, because a new Ubuntu renames packages that .ci/with installs.
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      steps: ${{ steps.list.outputs.steps }}
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          cache: false # this job ends first, and would save an empty cache for the others
+      - id: list
+        shell: bash # with pipefail
+        run: |
+          steps=$(.ci/run --list | jq -Rnc '[inputs]')
+          parts=$(.ci/nightly --list | jq -Rnc '[inputs]')
+          printf 'steps=%s\nparts=%s\n' "$steps" "$parts" >>"$GITHUB_OUTPUT"
+  run:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list.outputs.steps) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
@@ -20,23 +43,44 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: .ci/run
-  parts:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    runs-on: ubuntu-latest
-    outputs:
-      names: ${{ steps.list.outputs.names }}
+          cache: false # each step compiles other things, so each has a cache of its own
+      - uses: actions/cache@v4
+        with:
+          key: ${{ matrix.step }}-${{ hashFiles('**/go.mod', 'internal/proctest/releases.txt') }}
+          path: |
+            ~/go/pkg/mod
+            ~/.cache/go-build
+            ~/.cache/parley-releases
+            ~/.cache/staticcheck
+      - run: .ci/run ${{ matrix.step }}
+  release:
+    if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
+    needs: [run, plain]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: write
     steps:
       - uses: actions/checkout@v4
-      - id: list
-        run: echo "names=$(.ci/nightly --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        with:
+          fetch-depth: 0 # Go takes the version from the tag
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          cache: false
+      - run: go run -C tools ./package
+      - run: .ci/publish "$GITHUB_REF_NAME" dist
+        env:
+          GH_TOKEN: ${{ github.token }}
   nightly:
-    needs: parts
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    needs: list
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(needs.parts.outputs.names) }}
-    runs-on: ubuntu-latest
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
