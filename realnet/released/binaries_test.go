@@ -6,10 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
+	"parley/internal/oidctest"
 	"parley/internal/proctest"
 	"parley/realnet/realnettest"
 )
@@ -104,7 +106,8 @@ type servers struct {
 	started   []*proctest.Process // the latest of each server
 	stopped   []bool              // by the test
 
-	expectedError string // the beginning of one that the test causes
+	expectedError string             // the beginning of one that the test causes
+	company       *oidctest.Provider // of stored servers with company sign-in
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {
@@ -158,6 +161,16 @@ func (s *servers) serve(version binaries, flags ...string) *servers {
 	s.start(0, version, flags...)
 	s.leader(version)
 	return s
+}
+
+// servePage is serve with a page, whose address it returns.
+func (s *servers) servePage(version binaries, flags ...string) string {
+	s.t.Helper()
+	address := realnettest.FreeAddresses(s.t, 1)[0]
+	s.serve(version, append(flags, "--web", address)...)
+	announced := regexp.MustCompile("chat in a browser.*" + address)
+	realnettest.Until(s.t, "the page", func() bool { return announced.MatchString(s.log(0)) })
+	return "http://" + address
 }
 
 // person has a new, empty directory.

@@ -37,18 +37,18 @@ var varyingInTeams = slices.Concat(varying, strings.Fields(`id online last_reply
 func TestReleasedScripts(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
-	all := tier.Size(false, true) // else each release runs only the script of what it brought
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
-		if all || r.Level < chat.Rooms {
-			t.Run("direct", func(t *testing.T) { compareScript(t, r, directScript, varying) })
-		}
+		t.Run("direct", func(t *testing.T) { compareScript(t, r, directScript, varying) })
 		settings := []string{"--login-policy", "multi", "--send-rate", "0"}
-		if r.Level == chat.Rooms || all && r.Level > chat.Rooms {
+		if r.Level >= chat.Rooms {
 			t.Run("rooms", func(t *testing.T) { compareScript(t, r, roomsScript, varying, settings...) })
 		}
 		if r.Level >= chat.Teams {
 			t.Run("teams", func(t *testing.T) { compareScript(t, r, teamsScript, varyingInTeams, settings...) })
+		}
+		if r.Level >= chat.Upkeep {
+			t.Run("upkeep", func(t *testing.T) { compareScript(t, r, upkeepScript, varyingInTeams, settings...) })
 		}
 	})
 }
@@ -176,6 +176,16 @@ func (s *script) keep(command string, r proctest.Result) {
 		}
 	}
 	s.answers = append(s.answers, answer{command, r.Code, objects})
+}
+
+// withoutUsageErrors returns the answers, and demands that each command was understood.
+func (s *script) withoutUsageErrors() []answer {
+	for _, a := range s.answers {
+		if a.code == 64 { // both versions would agree on that, and nothing would be compared
+			s.t.Errorf("%s is a usage error: %v", a.command, a.objects)
+		}
+	}
+	return s.answers
 }
 
 // directScript has people do all that parley offers in every release.

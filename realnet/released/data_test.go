@@ -54,7 +54,11 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 		l.Close()
 		dirs, addresses = append(dirs, filepath.Join(dir, fmt.Sprint("n", n))), append(addresses, address(n))
 	}
-	return newServers(t, dirs, addresses)
+	s := newServers(t, dirs, addresses)
+	if r.Level >= chat.Upkeep {
+		s.company = startStoredProvider(t, address(12), lineOf(t, dir, "client-secret.txt"))
+	}
+	return s
 }
 
 // Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
@@ -201,6 +205,12 @@ func textOf(t testing.TB, path ...string) string {
 		t.Fatal(err)
 	}
 	return string(text)
+}
+
+// lineOf returns the only line of a file.
+func lineOf(t testing.TB, path ...string) string {
+	t.Helper()
+	return strings.TrimSpace(textOf(t, path...))
 }
 
 // A backup of a release verifies, and a new cluster begins with all that is in it.

@@ -3,5 +3,6 @@
 // programs that were written against it.
 //
 // The plain tier opens the data in the test's own process. The other tiers run today's programs beside the released ones, which
-// package proctest builds. .ci/promises compares exported names.
+// package proctest builds. The slow tier opens the data of all releases, but tries only the newest one's programs.
+// .ci/promises compares exported names.
 package released

@@ -94,6 +94,7 @@ func (e *erasing) shows(command string, texts ...string) string {
 // A released device goes on when waiting messages expire, and reads conversations that begin above number 1.
 func TestReleasedDeviceAfterExpiry(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		e := startErasing(t, r, 100)
 		e.say("ada", "old 1", "old 2")
@@ -172,6 +173,7 @@ func TestReleasedDeviceHearsOfErasedUndeliverables(t *testing.T) {
 // A released device shows nothing of a removed message, a deleted room or an erased author, and goes on.
 func TestReleasedDeviceAfterModeration(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		e := startErasing(t, r, 100)
 		e.operate(chat.SetRole{Name: "bob", Admin: true})

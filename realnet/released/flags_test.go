@@ -16,6 +16,7 @@ import (
 // Every command and flag that the help of a release shows is still there, and each flag has its short form and its default.
 func TestReleasedCommandsAndFlags(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)

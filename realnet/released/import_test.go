@@ -19,7 +19,7 @@ import (
 // A server of 0.2, and today's before the upgrade, refuse webhooks and imports in plain words. After it, a device of 0.2 shows what a
 // webhook posts, and reads imported conversations with their authors and dates. The data pass verify --deep, during the import and after it.
 func TestWebhooksAndImportsAndReleasedPrograms(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "promises")
 	t.Parallel()
 	old, ctx := named("0.2").commands(t), t.Context()
 	named("0.2").promised(t, programsWork)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet"
 )
@@ -27,11 +28,14 @@ func slackFolder(t *testing.T, ops, direct string, files ...string) string {
 	return dir
 }
 
-// 0.3 imports an export, and ada writes and takes back. After the upgrade, a later export continues the same conversations, once.
-// Her device of 0.3 reads them.
-func TestLaterExportContinuesAnImportBy03(t *testing.T) {
+// A release imports an export, and ada writes and takes back. After the upgrade, a later export continues the same conversations, once.
+// Her released device reads them. A release that knows later exports is killed just after it has begun with one.
+func TestLaterExportContinuesAReleasedImport(t *testing.T) {
 	tier.Nightly(t, "promises")
-	t.Parallel()
+	eachRelease(t, chat.Teams, continueImport)
+}
+
+func continueImport(t *testing.T, r release) {
 	const same = `{"ts":"1700000002.000100","user":"U1","text":"regret"},
 		{"ts":"1700000003.000100","user":"U2","text":"see","files":[{"id":"F1","name":"plan.txt"}]},
 		{"ts":"1700000004.000100","user":"U2","text":"first reply","thread_ts":"1700000001.000100"},`
@@ -42,8 +46,8 @@ func TestLaterExportContinuesAnImportBy03(t *testing.T) {
 		{"ts":"1700000007.000100","user":"U2","text":"news for <@U1>"}`,
 		`{"ts":"1700000008.000100","user":"U2","text":"hello again"}`, "__uploads/F1/plan.txt")
 
-	old := named("0.3").commands(t)
-	named("0.3").promised(t, programsWork)
+	old := r.commands(t)
+	r.promised(t, programsWork, dataOpens)
 	s := found(t, old, 1, "init", "--auth", "open").serve(old)
 	imports := func(version binaries, want string, args ...string) {
 		t.Helper()
@@ -54,7 +58,13 @@ func TestLaterExportContinuesAnImportBy03(t *testing.T) {
 	imports(old, `{"imported":5,"files":{"imported":0}}`, trial, "--match", newFile(t, "match.txt", "U1 ada\n"))
 	ada.parley("send", "#ops", "written here")
 	ada.parley("unsend", "#ops", "2")
-	s.end(0, syscall.SIGTERM)
+	if r.Level >= chat.Upkeep {
+		_, err := realnet.Operate(t.Context(), s.dirs[0], chat.UpdateImport{})
+		check(t, err)
+		s.killWithRowIn("import_update")
+	} else {
+		s.end(0, syscall.SIGTERM)
+	}
 	s.serve(today)
 	_, err := realnet.UpgradeCluster(t.Context(), s.dirs[0])
 	check(t, err)

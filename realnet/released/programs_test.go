@@ -35,10 +35,14 @@ var programsOf02 = []program{
 
 var programsOf03 = []program{{name: "team", args: "$SERVER $NEW/echo"}}
 
+var programsOf04 = []program{{name: "team", args: "$SERVER $NEW/echo"}}
+
 // Programs that were written against the packages of a release compile, and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
+		r.NightlyUnlessNewest(t)
 		r.promised(t, programsWork)
 		t.Run("built today", func(t *testing.T) { r.runPrograms(t, r.builtToday, r.builtToday) })
 		t.Run("built from the release", func(t *testing.T) { r.runPrograms(t, r.builtThen, r.builtThen) })

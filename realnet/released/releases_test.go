@@ -20,6 +20,9 @@ type release struct {
 	logs       []inputLog // of n1
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
+	scheduledFiles int    // in the scheduled backup
+	exported       string // what an import of its export prints
+
 	commandCount, flagCount int // in the help of its four programs
 	programs                []program
 }
@@ -38,13 +41,15 @@ func named(name string) (r release) {
 			logs: []inputLog{{3363, 4}}, people: peopleOf02, commandCount: 107, flagCount: 1051, programs: programsOf02}
 	case "0.3":
 		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7, backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
-			logs: []inputLog{{12102, 7}}, people: peopleOf03, commandCount: 195, flagCount: 1972, programs: programsOf03}
+			logs: []inputLog{{12102, 7}}, people: peopleOf03, commandCount: 195, flagCount: 1972, programs: programsOf03,
+			scheduledFiles: 5, exported: `{"read":43,"imported":43,"files":{"imported":4}}`}
 	case "0.4":
 		r = release{port: 26140, servers: []int{1, 2, 4}, accounts: 76,
 			backupRows: []string{"account 81", "message 59", "room 14", "file 6", "program 5", "choice 3", "room_option 2",
 				"import_note 3", "shared_mention 1", "provider_link 1", "second_factor 2", "passkey 1"},
 			logs:   []inputLog{{4599, 10}, {4575, 76}},
-			people: peopleOf03, commandCount: 1, flagCount: 1}
+			people: peopleOf04, commandCount: 217, flagCount: 2248, programs: programsOf04,
+			scheduledFiles: 6, exported: `{"read":59,"imported":59,"files":{"imported":5}}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

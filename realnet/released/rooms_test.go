@@ -17,7 +17,7 @@ import (
 // Today's client says in plain words that a server of 0.1 has no rooms, and goes on. After the upgrade a device of 0.1
 // shows all events of a room, is told to upgrade, and still gets its direct messages.
 func TestRoomsAndReleasedPrograms(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "promises")
 	t.Parallel()
 	old := named("0.1").commands(t)
 	named("0.1").promised(t, programsWork)

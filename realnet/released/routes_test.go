@@ -22,6 +22,7 @@ import (
 // at least the same fields. So does the WebSocket. Each metric keeps its name, its type and its labels.
 func TestReleasedRoutes(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, programsWork)
@@ -41,25 +42,27 @@ func TestReleasedRoutes(t *testing.T) {
 }
 
 var varyingInRoutes = slices.Concat(varying, strings.Fields(`why cluster origin date time level author account edited said lastIndex
-	levelInForce servers check changed lastReplyDate`))
+	levelInForce servers check changed lastReplyDate challenge seed uri qr`))
 
 // visitor makes the requests of a page and of a monitoring system, and keeps the answers.
 type visitor struct {
 	t       *testing.T
+	page    string
 	header  http.Header
 	answers []answer
 	metrics map[string]bool // lines with a type, and series without their values
 }
 
+func newVisitor(t *testing.T, page string) *visitor {
+	return &visitor{t: t, page: page, header: http.Header{"Origin": {page}}, metrics: map[string]bool{}}
+}
+
 var labelValue = regexp.MustCompile(`="(?:[^"\\]|\\.)*"`)
 
 func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
-	s, addresses := found(t, version, 1, "init"), realnettest.FreeAddresses(t, 2)
-	s.start(0, version, "--web", addresses[0], "--metrics", addresses[1])
-	s.leader(version)
-	realnettest.Until(t, "the page", func() bool { return strings.Contains(s.log(0), "chat in a browser") })
-	page, monitor := "http://"+addresses[0], "http://"+addresses[1]
-	v := &visitor{t: t, header: http.Header{"Origin": {page}}, metrics: map[string]bool{}}
+	s, metrics := found(t, version, 1, "init"), realnettest.FreeAddresses(t, 1)[0]
+	page, monitor := s.servePage(version, "--metrics", metrics), "http://"+metrics
+	v := newVisitor(t, page)
 
 	for _, path := range []string{"/", "/join", "/icon.svg", "/api/session"} {
 		v.request(200, "GET", page+path, "")
@@ -86,10 +89,12 @@ func (r release) visitRoutes(t *testing.T, version binaries) *visitor {
 		hook := objectsOf(t, bob.parley("hook", "create", "ops", "alerts", "--json"))[0]["url"].(string)
 		v.teamsRoutes(page, hook, session["device"].(string), textOf(t, r.unpack(t), "sent", "graph.png"))
 		steps = slices.Concat(steps, teamsFrames)
-	} else {
-		steps = slices.Concat(steps, []step{{`{"calls":[{"id":8,"dseq":5,"through":4,"logout":{}}]}`, "replies closings"}})
 	}
-	v.socket(socket, steps)
+	if r.Level >= chat.Upkeep {
+		v.upkeepRoutes()
+		steps = slices.Concat(steps, upkeepFrames)
+	}
+	v.socket(socket, withLogout(steps))
 	v.request(200, "DELETE", page+"/api/session", "")
 	v.request(200, "GET", page+"/api/session", "")
 
@@ -134,6 +139,21 @@ func (v *visitor) teamsRoutes(page, hook, device, picture string) {
 	contains(v.t, v.request(400, "POST", hook, `{}`), "no_text")
 	contains(v.t, v.request(404, "POST", page+"/hooks/"+strings.Repeat("a", 32), `{"text":"disk full"}`), "no_service")
 	v.request(405, "GET", hook, "")
+}
+
+// upkeepRoutes visits what came with 0.4 for signing in. The Web API has a test of its own.
+func (v *visitor) upkeepRoutes() {
+	for _, path := range []string{"/signin", "/approve", "/rescue"} {
+		v.request(200, "GET", v.page+path, "")
+	}
+	v.request(200, "POST", v.page+"/api/authenticator", `{"name":"ada"}`)
+	v.request(400, "POST", v.page+"/api/provider", `{}`)
+	v.request(403, "POST", v.page+"/api/provider", fmt.Sprintf(`{"state":%q,"challenge":%[1]q}`, strings.Repeat("A", 43)))
+	v.request(400, "POST", v.page+"/api/sso/logout", "")
+	v.request(400, "POST", v.page+"/api/challenge", "") // passkeys need a name
+	byName := newVisitor(v.t, strings.Replace(v.page, "127.0.0.1", "localhost", 1))
+	byName.request(200, "POST", byName.page+"/api/challenge", "")
+	v.answers = append(v.answers, byName.answers...)
 }
 
 // request demands a status, takes over the cookie, and returns the body.
@@ -189,7 +209,25 @@ var teamsFrames = []step{
 	{`{"calls":[{"id":13,"dseq":8,"through":7,"subscribe":{"endpoint":"none"}}]}`, "replies"},
 	{`{"calls":[{"id":14,"dseq":9,"through":8,"unsubscribe":{}}]}`, "replies"},
 	{`{"calls":[{"id":15,"tryNotify":{}}]}`, "replies"},
-	{`{"calls":[{"id":16,"dseq":10,"through":9,"logout":{}}]}`, "replies closings"},
+}
+
+// upkeepFrames follow teamsFrames.
+var upkeepFrames = []step{
+	{`{"calls":[{"id":16,"dseq":10,"through":9,"setChoice":{"key":"only-unread","value":"1"}}]}`, "replies"},
+	{`{"calls":[{"id":17,"listChoices":{}}]}`, "replies"},
+	{`{"calls":[{"id":18,"dseq":11,"through":10,"prove":{},"password":"right"}]}`, "replies"},
+	{`{"calls":[{"id":19,"listFactors":{}}]}`, "replies"},
+	{`{"calls":[{"id":20,"dseq":12,"through":11,"setRoomOption":{"room":{"name":"#ops"},"option":2,"on":true}}]}`, "replies"},
+}
+
+// withLogout adds a last step, which has the next numbers. The sign-up was the device's first command.
+func withLogout(steps []step) []step {
+	through := 1
+	for _, s := range steps {
+		through += strings.Count(s.frame, `"dseq"`)
+	}
+	frame := fmt.Sprintf(`{"calls":[{"id":%d,"dseq":%d,"through":%d,"logout":{}}]}`, len(steps), through+1, through)
+	return slices.Concat(steps, []step{{frame, "replies closings"}})
 }
 
 // socket sends each frame when the one before has its answers.

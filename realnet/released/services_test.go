@@ -47,6 +47,7 @@ func (s *servers) killAndUpgrade() {
 // Files that a release has put into a bucket are read from there, and its backup in a bucket restores with them.
 func TestReleasedBuckets(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		store := s3mem.New()
 		check(t, errors.Join(store.CreateBucket("files"), store.CreateBucket("backups")))
@@ -101,6 +102,7 @@ func TestReleasedBuckets(t *testing.T) {
 // The payload keeps its fields, because the release's service worker reads it.
 func TestReleasedPushSubscription(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		service := pushtest.Start(t)
 		old, s, ada := startReleased(t, r)
@@ -109,24 +111,7 @@ func TestReleasedPushSubscription(t *testing.T) {
 		}
 		set(old, "push-hosts", service.Origin)
 		set(old, "push-delay", "1s")
-		bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
-		check(t, err)
-		defer bob.Close()
-		do := func(cmd chat.Command) chat.Result {
-			reply, err := bob.Do(t.Context(), cmd)
-			if err != nil || reply.Code != "" && reply.Code != string(chat.Retry) {
-				t.Fatalf("%T: %q, %v", cmd, reply.Code, err)
-			}
-			return reply.Result
-		}
-		do(chat.Signup{Name: "bob"})
-		var key string
-		realnettest.Until(t, "the cluster's key", func() bool {
-			key = do(chat.AskPushKey{}).Label
-			return key != ""
-		})
-		device := service.NewDevice(key)
-		do(chat.Subscribe{Endpoint: device.Endpoint, PublicKey: device.PublicKey, Auth: device.Auth, ServerKey: key, Page: "https://chat.example.test"})
+		device := subscribe(t, s, service, "bob")
 
 		device.Answer(pushtest.Never) // so the released server is killed with the notification still due
 		ada.parley("send", "bob", "the disk is full")
@@ -139,9 +124,63 @@ func TestReleasedPushSubscription(t *testing.T) {
 	})
 }
 
+// One stored row stands for the notifications of several people. Each gets theirs from today's server.
+func TestReleasedSharedAlert(t *testing.T) {
+	tier.Slow(t)
+	tier.Again(t, "promises")
+	eachRelease(t, chat.Upkeep, func(t *testing.T, r release) {
+		service := pushtest.Start(t)
+		old, s, ada := startReleased(t, r)
+		old.operate(t, "set", "push-hosts", service.Origin, "--data", s.dirs[0])
+		old.operate(t, "set", "push-delay", "1s", "--data", s.dirs[0])
+		bob, cleo := subscribe(t, s, service, "bob"), subscribe(t, s, service, "cleo")
+		bob.Answer(pushtest.Never)
+		cleo.Answer(pushtest.Never)
+		ada.parley("send", "#general", "@bob @cleo the disk is full")
+		released := bob.Next(t).Payload + cleo.Next(t).Payload
+		s.killWithRowIn("shared_alert")
+		s.serve(today)
+		sameObjects(t, bob.Next(t).Payload+cleo.Next(t).Payload, released)
+	})
+}
+
+// killWithRowIn kills the only server, and demands that it leaves one row in a table.
+func (s *servers) killWithRowIn(table string) {
+	s.t.Helper()
+	s.end(0, syscall.SIGKILL)
+	counts := today.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.dirs[0])
+	contains(s.t, counts, " "+table+" 1")
+}
+
+// subscribe signs somebody up with a device that gets notifications. Names must differ in their first letter.
+func subscribe(t *testing.T, s *servers, service *pushtest.Service, name string) *pushtest.Device {
+	c, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: [16]byte{name[0]}, Secret: [32]byte{1},
+		Timeout: realnettest.Patience})
+	check(t, err)
+	defer c.Close()
+	do := func(cmd chat.Command) chat.Result {
+		reply, err := c.Do(t.Context(), cmd)
+		if err != nil || reply.Code != "" && reply.Code != string(chat.Retry) {
+			t.Fatalf("%T: %q, %v", cmd, reply.Code, err)
+		}
+		return reply.Result
+	}
+	do(chat.Signup{Name: name})
+	var key string
+	realnettest.Until(t, "the cluster's key", func() bool {
+		key = do(chat.AskPushKey{}).Label
+		return key != ""
+	})
+	device := service.NewDevice(key)
+	do(chat.Subscribe{Endpoint: device.Endpoint, PublicKey: device.PublicKey, Auth: device.Auth, ServerKey: key,
+		Page: "https://chat.example.test"})
+	return device
+}
+
 // A bot that is built anew stays logged in, and goes on behind the message that it answered last.
 func TestReleasedBotDirectory(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
 		old, s, ada := startReleased(t, r)
 		dir, token := filepath.Join(t.TempDir(), "echo"), strings.TrimSpace(old.operate(t, "bot", "create", "echo", "--data", s.dirs[0]))

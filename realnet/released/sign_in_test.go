@@ -24,6 +24,7 @@ const wrongPassword = "wrong password|may or may not have been applied"
 // signs in with a single-use password, once.
 func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promised(t, programsWork)
 		old, s := r.commands(t), found(t, today, 1, "init", "--login-policy", "multi").serve(today)
@@ -61,7 +62,7 @@ func TestReleasedClientsAreNoWeakerWayIn(t *testing.T) {
 		app := onetime.New("Parley", "ada")
 		gives(chat.Prove{}, chat.ByPassword, "")
 		gives(chat.AddFactor{}, chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
-		needsSinglePassword("E_CODE_NEEDED")
+		needsSinglePassword("E_CODE_NEEDED|has a second factor") // clients before 0.4 have no words for the code
 
 		gives(chat.LinkProvider{}, chat.ByProvider, companyProof(t, s.dirs[0], "ada"))
 		needsSinglePassword(wrongPassword)

@@ -1,18 +1,25 @@
 package released
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"parley/core/chat"
 	"parley/internal/tier"
-	"parley/realnet/realnettest"
 )
 
-// peopleOf03 looks at the conversations, files, profiles, tokens and settings of 0.3.
+// peopleOf03 looks at the team of 0.3, and at its import.
 func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) person) {
+	storedTeam(t, s, dir, who)
+	s.knowsImport(dir, "slack.zip", 4, who("home-bob"))
+}
+
+// storedTeam looks at the conversations, files, profiles, tokens and settings that 0.3 and 0.4 have both stored.
+func storedTeam(t *testing.T, s *servers, dir string, who func(home string) person) {
 	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
 	password := filepath.Join(dir, "pw")
 	ada.settles("unsettled") // first, because any command of hers would do it
@@ -27,10 +34,7 @@ func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) pers
 	if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops", "#legacy", "ada,cleo", "#secret"); n != 5 {
 		t.Errorf("bob has %d files, want 5", n)
 	}
-	realnettest.Until(t, "the last file on n4", func() bool {
-		found, _ := filepath.Glob(filepath.Join(s.dirs[2], "files", "*", "167-*"))
-		return len(found) > 0
-	})
+	awaitFile(t, s.dirs[2], "files", "*", fmt.Sprintf("*-%x", sha256.Sum256([]byte(textOf(t, dir, "sent", "late.txt")))))
 
 	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what she has sent under an id.
 	sameObjects(t, bob.parley("history", "ada", "--json"), `{"from":"ada","body":"unsettled"}`)
@@ -48,26 +52,36 @@ func peopleOf03(t *testing.T, s *servers, dir string, who func(home string) pers
 	who("home-eve").ends(77, "whoami")
 	sameObjects(t, cleo.search("xylophone"), `{"hits":0}`)
 
-	tokensOf03(t, dir, who) // before the import, which replaces the invites of unclaimed accounts
-	sameObjects(t, today.operate(t, "import", "slack", filepath.Join(dir, "slack.zip"), "--match", filepath.Join(dir, "match.txt"), "--data", s.dirs[0], "--json"),
-		`{"imported":4,"already":4}`)
-	bob.printsExpected(t, dir, "legacy", "history", "#legacy")
+	storedTokens(t, dir, who)
+	s.hasSettings(map[string]string{"registration": "invite", "login-policy": "multi", "min-password": "10",
+		"backup-every": "1d", "max-body": "20000", "max-file": "5MiB", "take-back": "always", "contact": "Ada, ada@example.com"})
+}
 
+// knowsImport imports an export again, which must change nothing in #legacy. That replaces the invites of unclaimed
+// accounts, so it comes last.
+func (s *servers) knowsImport(dir, export string, records int, bob person) {
+	out := today.operate(s.t, "import", "slack", filepath.Join(dir, export), "--match", filepath.Join(dir, "match.txt"),
+		"--data", s.dirs[0], "--json")
+	sameObjects(s.t, out, fmt.Sprintf(`{"imported":%d,"already":%[1]d}`, records))
+	sameObjects(s.t, bob.parley("history", "#legacy", "--json"), textOf(s.t, dir, "expected", "legacy.json"))
+}
+
+func (s *servers) hasSettings(wanted map[string]string) {
+	t := s.t
 	settings := map[any]any{}
 	for _, setting := range objectsOf(t, today.operate(t, "set", "--json", "--data", s.dirs[0]))[0]["settings"].([]any) {
 		settings[setting.(map[string]any)["name"]] = setting.(map[string]any)["value"]
 	}
-	for name, want := range map[string]string{"registration": "invite", "login-policy": "multi", "min-password": "10", "backup-every": "1d",
-		"max-body": "20000", "max-file": "5MiB", "take-back": "always", "contact": "Ada, ada@example.com"} {
+	for name, want := range wanted {
 		if settings[name] != want {
 			t.Errorf("the setting %s is %q, want %q", name, settings[name], want)
 		}
 	}
 }
 
-// tokensOf03 uses the webhooks, the bot's token, the invites and the reset link.
-func tokensOf03(t *testing.T, dir string, who func(home string) person) {
-	token := func(file string) string { return strings.TrimSpace(textOf(t, dir, file)) }
+// storedTokens uses the webhooks, the bot's token, the invites and the reset link.
+func storedTokens(t *testing.T, dir string, who func(home string) person) {
+	token := func(file string) string { return lineOf(t, dir, file) }
 	post := func(status int, file, key string) string {
 		v := visitor{t: t, header: http.Header{"Idempotency-Key": {key}}}
 		return v.request(status, "POST", token(file), `{"text":"the `+key+` post"}`)
@@ -83,7 +97,7 @@ func tokensOf03(t *testing.T, dir string, who func(home string) person) {
 		return who(home).ends(code, append(args, "--password-file", password, "--json")...).Stdout
 	}
 	sameObjects(t, use("home-fay", 0, "join", token("invite.txt"), "--name", "fay"), `{"name":"fay","state":"signed up"}`)
-	sameObjects(t, use("home-hal", 77, "join", token("invite.txt"), "--name", "hal"), `{"code":"E_NO_SUCH_INVITE"}`)
+	sameObjects(t, use("home-ivy", 77, "join", token("invite.txt"), "--name", "ivy"), `{"code":"E_NO_SUCH_INVITE"}`)
 	for name, file := range map[string]string{"ines": "invite-ines.txt", "gil": "reset-gil.txt"} {
 		use("reset-"+name, 0, "reset", token(file))
 		sameObjects(t, use("login-"+name, 0, "login", name), fmt.Sprintf(`{"name":%q}`, name))
@@ -115,25 +129,30 @@ func (p person) downloadsAll(sent string, conversations ...string) (n int) {
 	return n
 }
 
-// The backups of 0.3 have their files, and its export imports into a new cluster.
+// A release's backups have their files, also the encrypted ones, and its export imports into a new cluster.
 func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 	tier.Slow(t)
-	t.Parallel()
-	r := named("0.3")
-	r.promised(t, dataOpens)
-	dir := r.unpack(t)
-	contains(t, today.operate(t, "backup", "verify", filepath.Join(dir, "scheduled", "parley-f0ceb936-n4-20261230T090911Z.backup")), "verified", "5 files")
+	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
+		r.promised(t, dataOpens)
+		dir := r.unpack(t)
+		backup, key := "backup.parley", []string{}
+		if r.Level >= chat.Upkeep {
+			backup, key = "backup.age", []string{"--identity", filepath.Join(dir, "backup.key")}
+		}
+		verify := append([]string{"backup", "verify", awaitFile(t, dir, "scheduled", "*.backup")}, key...)
+		contains(t, today.operate(t, verify...), "verified", fmt.Sprint(r.scheduledFiles, " files"))
 
-	bob := found(t, today, 1, "backup restore "+filepath.Join(dir, "backup.parley")).serve(today).person(today, "bob")
-	bob.parley("login", "bob", "--password-file", filepath.Join(dir, "pw"))
-	bob.printsExpected(t, dir, "ops", "history", "#ops", "--limit", "0")
-	if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops"); n != 2 {
-		t.Errorf("#ops has %d files, want the picture and the log", n)
-	}
+		bob := found(t, today, 1, "backup restore "+filepath.Join(dir, backup), key...).serve(today).person(today, "bob")
+		bob.parley("login", "bob", "--password-file", filepath.Join(dir, "pw"))
+		bob.printsExpected(t, dir, "ops", "history", "#ops", "--limit", "0")
+		if n := bob.downloadsAll(filepath.Join(dir, "sent"), "#ops"); n != 2 {
+			t.Errorf("#ops has %d files, want the picture and the log", n)
+		}
 
-	s := found(t, today, 1, "init").serve(today)
-	sameObjects(t, today.operate(t, "import", "slack", filepath.Join(dir, "export.zip"), "--data", s.dirs[0], "--json"),
-		`{"read":43,"imported":43,"files":{"imported":4}}`)
+		s := found(t, today, 1, "init").serve(today)
+		export := filepath.Join(dir, "export.zip")
+		sameObjects(t, today.operate(t, "import", "slack", export, "--data", s.dirs[0], "--json"), r.exported)
+	})
 }
 
 // teamsScript has people, an administrator and an operator do what came with 0.3.
@@ -157,12 +176,7 @@ func teamsScript(s *script) []answer {
 		"parleyd files --json", "parleyd room list --json", "parleyd health", "parleyd domain",
 		"bob report #launch 2 rude", "ada reports", "bob reports", "ada remove #launch 3", "bob history #launch",
 		"ada room delete launch --confirm launch", "ada user erase cleo --confirm cleo", "ada actions")
-	for _, a := range s.answers {
-		if a.code == 64 { // both versions would agree on that, and nothing would be compared
-			s.t.Errorf("%s is a usage error: %v", a.command, a.objects)
-		}
-	}
-	return s.answers
+	return s.withoutUsageErrors()
 }
 
 // useTeams has two people send and download a file, and reply to it in a thread, react and pin.

@@ -23,15 +23,8 @@ import (
 // Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both versions
 // lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
 func TestRollingUpgrade(t *testing.T) {
-	tier.Slow(t)
-	t.Parallel()
-	rollingUpgrade(t, named("0.1"))
-}
-
-// The same for the releases that TestRollingUpgradeWithRooms tries in the slow tier.
-func TestRollingUpgradeOfLaterReleases(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Rooms, rollingUpgrade)
+	eachRelease(t, chat.FirstLevel, rollingUpgrade)
 }
 
 func rollingUpgrade(t *testing.T, r release) {
@@ -65,6 +58,7 @@ func rollingUpgrade(t *testing.T, r release) {
 // that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
 func TestRollingUpgradeWithRooms(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		old := r.commands(t)
 		r.promised(t, dataOpens, programsWork)

@@ -42,7 +42,7 @@ func install(t testing.TB, r proctest.Release) (uninstall func()) {
 // texts. Ada has closed the page, so today's finds what it stored. Cleo's stays open, and talks to today's server.
 // Dora's stays open without a connection, and is then reloaded.
 func TestReleasedPage(t *testing.T) {
-	tier.Slow(t)
+	tier.Nightly(t, "promises")
 	upgrade := install(t, proctest.Named("0.2"))
 	c := startCluster(t, 1)
 	serveAgain := c.serveAlone()
@@ -118,6 +118,7 @@ func TestReleasedPage(t *testing.T) {
 // stored. At last all reload without a server.
 func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 	tier.Slow(t)
+	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r proctest.Release) {
 		upgrade := install(t, r)
 		c := startCluster(t, 1)
@@ -184,6 +185,34 @@ func TestReleasedWorkerDraftsAndUploads(t *testing.T) {
 		for _, p := range tabs {
 			p.reloadsWithoutServer(today)
 		}
+	})
+}
+
+// A star that a release's page could not send is still in the browser's outbox, and today's page sends it.
+func TestReleasedPendingChoice(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Upkeep, func(t *testing.T, r proctest.Release) {
+		upgrade := install(t, r)
+		c := startCluster(t, 1)
+		serveAgain := c.serveAlone()
+		ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+		bob.say("ada", "hello")
+		ada.openConversation("bob")
+		ada.shows("hello")
+		ada.listsConversations("#general bob")
+		ada.hasKept()
+
+		c.stop()
+		ada.click("Star")
+		ada.say("pending") // the outbox stores it after the star
+		ada.sees("#pending", "pending")
+		ada.is("await caches.delete('page')")
+		ada.do(chromedp.Navigate("about:blank"))
+
+		upgrade()
+		serveAgain()
+		ada.do(chromedp.Navigate(c.url))
+		ada.listsConversations("bob #general")
 	})
 }
 

@@ -1,0 +1,89 @@
+package released
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// pageOf04 is the page of the stored n1. Passkeys and the provider know it by this name.
+const pageOf04 = "http://localhost:26151"
+
+// peopleOf04 looks at the team of 0.3, as 0.4 has stored it, and at all that 0.4 has added.
+func peopleOf04(t *testing.T, s *servers, dir string, who func(home string) person) {
+	storedTeam(t, s, dir, who)
+	s.hasSettings(map[string]string{"team-name": "Müller & Co", "edit": "always", "hide-names": "on",
+		"guest-daily-files": "20MiB", "session-max": "365d", "session-idle": "80d",
+		"backup-recipient": "age1w99nqazav9atr3w77ucmhzyjcjdc80qcgd6p7f867fnc9t28cswsgvz02n"})
+	sameObjects(t, today.operate(t, "retention", "--json", "--data", s.dirs[0]), `{"imported":{"by_date":true}}`)
+
+	// Fay has used the invite, so she is in #news. Only its owner begins messages there.
+	fay := who("home-fay")
+	sameObjects(t, fay.parley("room", "info", "news", "--json"), `{"role":"member"}`)
+	sameObjects(t, fay.try("send", "#news", "hello", "--json").Stdout, `{"code":"E_NOT_ALLOWED"}`)
+	who("home-ada").parley("send", "#news", "welcome")
+
+	storedBrowser(t, dir)
+	storedCodes(t, dir, who)
+	storedPasskey(t, dir)
+	storedCompanyAccounts(t, s)
+	storedOffboarding(t, dir, who)
+	storedWebAPI(t, dir)
+	s.knowsImport(dir, "slack-later.zip", 7, who("home-bob"))
+}
+
+// storedOffboarding demands that nothing of lea's lets anybody in, and that her webhook posts for bob.
+func storedOffboarding(t *testing.T, dir string, who func(home string) person) {
+	refused := func(home, code, passwordFile string, args ...string) {
+		t.Helper()
+		args = append(args, "--json", "--password-file", filepath.Join(dir, passwordFile))
+		sameObjects(t, who(home).ends(77, args...).Stdout, fmt.Sprintf(`{"code":%q}`, code))
+	}
+	who("home-lea").ends(77, "whoami")
+	refused("home-lea", "E_SUSPENDED", "pw", "login", "lea")
+	refused("home-max", "E_NO_SUCH_INVITE", "pw", "join", lineOf(t, dir, "invite-lea.txt"), "--name", "max")
+	bot := newBot(t, pageOf04, lineOf(t, dir, "bot-lea.txt"))
+	sameObjects(t, bot.call("auth.test", `{}`), `{"error":"invalid_auth"}`)
+
+	hook := visitor{t: t, header: http.Header{}}
+	hook.request(200, "POST", lineOf(t, dir, "hook-lea.txt"), `{"text":"still green"}`)
+	sameObjects(t, who("home-bob").parley("history", "#builds", "--limit", "1", "--json"), `{"body":"still green"}`)
+}
+
+// storedWebAPI repeats two posts under their keys, and reads their thread by the ids that the release gave.
+func storedWebAPI(t *testing.T, dir string) {
+	bot := newBot(t, pageOf04, lineOf(t, dir, "bot.txt"))
+	root := objectsOf(t, textOf(t, dir, "api-post.json"))[0]
+	thread := linesOf(t, dir, "expected", "api.json")
+	samePost := func(got, want string) {
+		t.Helper()
+		sameObjects(t, got, fmt.Sprintf(`{"ok":true,"channel":%q,"ts":%q}`, root["channel"], objectsOf(t, want)[0]["ts"]))
+	}
+	bot.header.Set("Idempotency-Key", "begun")
+	samePost(bot.call("chat.postMessage", `{"channel":"ops","text":"the build runs"}`), thread[0])
+	bot.header.Del("Idempotency-Key")
+	const reply = `{"channel":"ops","thread_ts":%q,"client_msg_id":"took","text":"it took a minute"}`
+	samePost(bot.call("chat.postMessage", reply, root["ts"]), thread[1])
+
+	want := strings.ReplaceAll(strings.Join(thread, ","), `"body":`, `"text":`)
+	got := bot.call("conversations.replies", `{"channel":%q,"ts":%q}`, root["channel"], root["ts"])
+	sameObjects(t, got, `{"messages":[`+want+`]}`)
+}
+
+// upkeepScript has people, an administrator and an operator do what came with 0.4.
+func upkeepScript(s *script) []answer {
+	s.do("ada signup ada --label desk", "lea signup lea --label desk", "parleyd user role ada admin",
+		"ada room create news", "ada room owners-only news on", "ada room auto-join news on", "lea room auto-join news off",
+		"bob signup bob --label desk", "bob room info news", "bob send #news hello", "ada send #news welcome",
+		"bob quiet 22:00-07:00 sat,sun UTC", "bob notifications", "bob quiet off",
+		"bob factor list", "bob factor remove 1", "ada user reset-factors bob", "ada user unlink bob",
+		"ada settings team-name Acme", "ada settings edit always", "ada settings session-idle 80d",
+		"lea room create builds", "lea hook create builds ci", "bob room join builds", "ada room join builds",
+		"bob user offboard lea --yes", "ada user offboard lea --dry-run", "ada user offboard lea --to bob --yes",
+		"lea whoami", "bob room members builds", "ada hook take builds ci", "ada hook list", "ada user list",
+		"ada room archive news", "ada room list --archived",
+		"parleyd user rescue bob", "parleyd sso", "parleyd backup delete")
+	return s.withoutUsageErrors()
+}
