@@ -60,9 +60,21 @@ func (r Release) Source(t testing.TB) string {
 	})
 }
 
+// NightlyUnlessNewest leaves the programs of older releases to the nightly tier, so that the checks of each change do
+// not grow with each release. A test of several releases needs a subtest with each one's name, and tier.Again.
+// Commands and Programs call it.
+func (r Release) NightlyUnlessNewest(t testing.TB) {
+	t.Helper()
+	all := Releases(0)
+	if _, isTest := t.(*testing.T); isTest && r != all[len(all)-1] {
+		tier.NightlyCase(t, r.Name)
+	}
+}
+
 // Commands returns a directory with the release's parley, parleyd, parleysim and parleybench.
 func (r Release) Commands(t testing.TB) string {
 	t.Helper()
+	r.NightlyUnlessNewest(t)
 	return r.cached(t, "commands-"+toolchain, func(dir string) {
 		build(t, r.Source(t), dir, "./cmd/parley", "./cmd/parleyd", "./cmd/parleysim", "./cmd/parleybench")
 	})
@@ -71,6 +83,7 @@ func (r Release) Commands(t testing.TB) string {
 // Programs builds the main packages in sources against the release's packages, and returns a directory with the programs.
 func (r Release) Programs(t testing.TB, sources fs.FS) string {
 	t.Helper()
+	r.NightlyUnlessNewest(t)
 	sum := sha256.New()
 	check(t, fs.WalkDir(sources, ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(name) != ".go" {

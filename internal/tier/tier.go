@@ -16,6 +16,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -38,11 +39,28 @@ func Nightly(t testing.TB, part string) {
 	if !hasTag("nightly") && !isNamed(t) {
 		t.Skipf("it runs with -tags nightly, or .ci/nightly %s", part)
 	}
+	atNight.Store(t.Name(), true)
 }
 
 // Again has a part of .ci/nightly run a test too, for example at a larger Size or in another browser.
-// The test stays in its tier, so the call itself does nothing.
-func Again(_ testing.TB, part string) {}
+// The test stays in its tier.
+func Again(t testing.TB, part string) { atNight.Store(t.Name(), true) }
+
+var atNight sync.Map // the names of the tests that have called Nightly or Again
+
+// NightlyCase skips a subtest outside the nightly tier, unless -run has its name. The test above it must have called
+// Again or Nightly, or nothing would ever run the subtest.
+func NightlyCase(t testing.TB, name string) {
+	t.Helper()
+	test, _, _ := strings.Cut(t.Name(), "/")
+	if _, ok := atNight.Load(test); !ok {
+		t.Fatalf("the case %s runs only at night: call tier.Again or tier.Nightly in %s", name, test)
+	}
+	isCase := slices.Contains(strings.Split(t.Name(), "/"), name) // else the whole test is about it, and has its own tier
+	if isCase && !hasTag("nightly") && !strings.Contains(flag.Lookup("test.run").Value.String(), name) {
+		t.Skipf("it runs with -tags nightly, or -run %s", t.Name())
+	}
+}
 
 // Size returns nightly in the nightly tier, and usual in the others.
 func Size[T any](usual, nightly T) T {
