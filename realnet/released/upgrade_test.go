@@ -22,7 +22,7 @@ import (
 
 // Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both versions
 // lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
-func TestRollingUpgrade(t *testing.T) {
+func TestRollingUpgradeOfReleases(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.FirstLevel, rollingUpgrade)
 }
