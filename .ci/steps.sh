@@ -34,8 +34,7 @@ run_steps() {
 			return 64
 		fi
 	done
-	# The compiler, the linker and vet collect garbage only when they are large. Tests and servers keep their own settings,
-	# and Go's cache stays the same as for a plain go command.
+	# The compiler, the linker and vet collect garbage only when they are large. Tests and servers keep their own settings.
 	GOFLAGS="$(go env GOFLAGS) '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'"
 	export GOFLAGS
 	trap 'exit 130' INT

@@ -252,7 +252,7 @@ func (y *year) restore() {
 	contains(y.t, restore(1, newest), "needs --identity FILE")
 	contains(y.t, restore(0, newest, "--identity", newFile(y.t, "key", key.String())), "whoever was shut out since then is back", "client secret", "confirm-restore")
 	y.startServer(4)
-	y.await("token given to bob", "user", "list")
+	y.await(`"token_holder":"bob"`, "user", "list", "--json")
 	y.operator(0, "bot", "revoke", "echo")
 	y.giveSecret(4)
 	y.operator(0, "confirm-restore", "--yes")
