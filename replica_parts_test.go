@@ -133,11 +133,13 @@ func (c replicaCode) faultsOfPart(state, section string, common []string) (fault
 		case obj.Pkg() != c.pkg || obj.Exported(), at.Filename == declared.Filename && at.Line == declared.Line:
 		case !inside(id.Pos()) && inside(obj.Pos()):
 			_, isVariable := obj.(*types.Var) // a field is never an entry point
-			if used[id.Name] = true; isVariable || !slices.Contains(entries, id.Name) {
+			used[id.Name] = true
+			if isVariable || !slices.Contains(entries, id.Name) {
 				report("%s uses %s, which is no entry point of %s", at.Filename, id.Name, state)
 			}
 		case inside(id.Pos()) && obj == c.field("Machine", id.Name) && id.Name != state && !slices.Contains(common, id.Name):
-			if used[id.Name] = true; !slices.Contains(fields, id.Name) {
+			used[id.Name] = true
+			if !slices.Contains(fields, id.Name) {
 				report("%s uses Machine.%s, which is not listed for %s", at.Filename, id.Name, state)
 			}
 		}

@@ -95,7 +95,8 @@ func (d doubt) settle(s *state, yes bool) {
 		linked, isGuest = m.doubted && !m.vague, !yes
 	}
 	if a.role == maybeGuest && linked {
-		if a.role = noGuest; isGuest {
+		a.role = noGuest
+		if isGuest {
 			a.role = guest
 		}
 	}
@@ -104,7 +105,8 @@ func (d doubt) settle(s *state, yes bool) {
 		if !m.doubted || r.no != d.room && (!linked || m.vague) {
 			continue
 		}
-		if m.doubted = false; isGuest {
+		m.doubted = false
+		if isGuest {
 			r.remove(d.account)
 			a.outsider = a.outsider || !m.vague
 		} else {
@@ -161,7 +163,8 @@ func (sp *spec) settleDoubts(s *state, st *step) {
 func (sp *spec) fitsIf(s *state, st *step, d doubt, yes bool, others []doubt) bool {
 	s = s.clone()
 	s.journal = nil
-	if d.settle(s, yes); len(others) > 0 {
+	d.settle(s, yes)
+	if len(others) > 0 {
 		return sp.fitsIf(s, st, others[0], true, others[1:]) || sp.fitsIf(s, st, others[0], false, others[1:])
 	}
 	_, fits := sp.happen(s, st)

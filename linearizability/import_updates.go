@@ -35,7 +35,8 @@ func (sp *spec) updateImport(s *state, st *step) string {
 	if r.isDirect() {
 		msg.other = people[0] + people[1] - msg.author
 	}
-	if r.last = r.last.then(sp.message(msg)); st.edited || st.body == 0 {
+	r.last = r.last.then(sp.message(msg))
+	if st.edited || st.body == 0 {
 		r.edit(st.seq, st.body)
 	}
 	if r.isDirect() {
@@ -69,7 +70,8 @@ func (l *lateMessages) add(c imported, o *operation) {
 	if l.inRoom == nil {
 		*l = lateMessages{map[roomPlace]bool{}, map[convID]map[uint64]bool{}}
 	}
-	if l.inRoom[roomPlace{o.roomID, o.seq}] = true; c.isDirect() {
+	l.inRoom[roomPlace{o.roomID, o.seq}] = true
+	if c.isDirect() {
 		conv := convOf(c.begin.Conv)
 		if l.direct[conv] == nil {
 			l.direct[conv] = map[uint64]bool{}

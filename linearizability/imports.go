@@ -114,13 +114,15 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 		if acct == nobody {
 			return codeNoSuchUser
 		}
-		if people = append(people, acct); isGroup || s.accounts[acct].life == alive {
+		people = append(people, acct)
+		if isGroup || s.accounts[acct].life == alive {
 			r.put(member{account: acct, inviter: acct, owner: owner && !isGroup, joined: last, mark: last})
 		}
 	}
 	r.importing, r.archived, r.private = nil, st.adminKind() == AdminImportArchived, r.private || isGroup
 	r.shared, r.archived = r.private, r.archived || r.private && len(r.living(s)) == 0
-	if r.setNames(st.spelt, nil); isGroup {
+	r.setNames(st.spelt, nil)
+	if isGroup {
 		r.setNames(sp.groupName(people), nil)
 		r.retention = 0
 	}
@@ -219,7 +221,8 @@ func (f *roomFacts) noteImport(o *operation) {
 		f.imports[o.ans.Room], f.began[o.ans.Room] = imported{begin: o}, o
 		return
 	case o.updatesImport():
-		if f.edited = true; o.adminKind() == AdminImportLate {
+		f.edited = true
+		if o.adminKind() == AdminImportLate {
 			f.late.add(c, o)
 		}
 		return

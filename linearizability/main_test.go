@@ -8,7 +8,8 @@ import (
 
 // TestMain lets garbage gather longer, but not in benchmarks: a test's history is small and soon gone.
 func TestMain(m *testing.M) {
-	if flag.Parse(); flag.Lookup("test.bench").Value.String() == "" {
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
 		debug.SetGCPercent(800)
 	}
 	m.Run()

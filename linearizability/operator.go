@@ -129,7 +129,8 @@ func (sp *spec) allowOne(s *state, acct int32) {
 	if a.life != alive {
 		return
 	}
-	switch a.lease = nobody; {
+	a.lease = nobody
+	switch {
 	case len(open) > 1:
 		a.epoch++
 	case len(open) == 1 && s.devices[open[0]].leased:

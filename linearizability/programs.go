@@ -102,7 +102,8 @@ func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 		a.life, a.epoch = alive, 1
 		s.setName(st.key, st.account)
 	}
-	if s.setAccount(st.account, a); st.joinsGeneral() {
+	s.setAccount(st.account, a)
+	if st.joinsGeneral() {
 		sp.joinAsNewcomer(s, st.account)
 	}
 	return outcome{account: st.account}
@@ -268,7 +269,8 @@ func (ev *evidence) noteTokens() {
 		uids := []uint64{ev.deviceUID[device], o.uid}
 		for _, made := range ev.ops {
 			if made.makesAccount() && made.code() == "" && (made == o || !o.makesAccount() && made.createsBot() && made.key == o.key) {
-				if doubted[device] = doubted[device] || !made.ok(); made.ok() {
+				doubted[device] = doubted[device] || !made.ok()
+				if made.ok() {
 					uids = append(uids, made.ans.UID)
 				}
 			}

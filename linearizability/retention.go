@@ -45,7 +45,8 @@ func (sp *spec) setRetention(s *state, st *step) outcome {
 		return outcome{code: codeNoSuchRoom}
 	}
 	r.endRetention(s, st)
-	if r.id, r.retention = st.roomID, st.seconds; st.adminKind() == AdminKeepForever {
+	r.id, r.retention = st.roomID, st.seconds
+	if st.adminKind() == AdminKeepForever {
 		r.retention = keepForever
 	}
 	s.setRoom(r)

@@ -201,7 +201,8 @@ func newRoomFacts(ops []*operation) roomFacts {
 			f.edited = f.edited || f.erases || o.rewrites()
 			f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink) // the provider may remove a linked account
 		}
-		if f.withoutDevice = f.withoutDevice || o.withoutDevice(); o.importsConversation() && o.code() == "" {
+		f.withoutDevice = f.withoutDevice || o.withoutDevice()
+		if o.importsConversation() && o.code() == "" {
 			f.noteImport(o)
 		}
 		if o.verb == RoomCreatePrivate && o.code() == "" {
@@ -362,7 +363,8 @@ func (o *operation) roomAnswerText(e Event) string {
 	case e.UID != 0:
 		text = fmt.Sprintf("uid %d after message %d", e.UID, e.Seq)
 	}
-	if text += firstText(e.First); e.Room == 0 {
+	text += firstText(e.First)
+	if e.Room == 0 {
 		return text
 	}
 	return fmt.Sprintf("%s (id %d)", text, e.Room)

@@ -87,7 +87,8 @@ func (x *roomStep) find() string {
 		if x.sp.seen(x.s, st, st.key) == nobody {
 			return codeNoSuchUser
 		}
-		if *r = x.sp.direct(x.s, x.me.account, x.s.names[st.key]); r.last == nil {
+		*r = x.sp.direct(x.s, x.me.account, x.s.names[st.key])
+		if r.last == nil {
 			return codeNoSuchMessage
 		}
 	case st.namesGroup():

@@ -77,12 +77,14 @@ func (x *roomStep) reply() string {
 func (x *roomStep) attach() string {
 	st := x.st
 	if st.follows() {
-		if x.seq = st.root; st.verb == RoomMarkThread {
+		x.seq = st.root
+		if st.verb == RoomMarkThread {
 			x.seq = st.ans.Seq
 		}
 		return x.room.refuseRoot(x.me, st)
 	}
-	switch x.seq = st.seq; {
+	x.seq = st.seq
+	switch {
 	case !x.room.has(x.me, st.seq):
 		return codeNoSuchMessage
 	case !x.room.isLive(x.s):

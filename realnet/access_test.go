@@ -214,7 +214,8 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 		switch c := everyCall[kind]; {
 		case slices.Contains(but, kind):
 		case c.command != nil:
-			if g.want(p, c.command, code); code == string(session.NoSession) {
+			g.want(p, c.command, code)
+			if code == string(session.NoSession) {
 				p.DSeq-- // the number is still free
 			}
 		default:

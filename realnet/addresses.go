@@ -95,7 +95,8 @@ func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) ma
 		if !ok {
 			began = now
 		}
-		if since[p] = began; now-began >= within {
+		since[p] = began
+		if now-began >= within {
 			cutOff = append(cutOff, NodeName(p.id))
 		}
 	}

@@ -216,7 +216,8 @@ func (s *Server) watchBucket(ctx context.Context) {
 		case b = <-s.bucket.changed:
 		case <-again:
 		case <-s.bucket.failed:
-			if write = true; s.bucket.problem(b, "") == "" {
+			write = true
+			if s.bucket.problem(b, "") == "" {
 				s.bucket.latest.Store(&bucketTrial{outdated: true})
 				again = time.After(tryAfterJob)
 			}
@@ -224,7 +225,8 @@ func (s *Server) watchBucket(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if again = nil; b.URL == "" {
+		again = nil
+		if b.URL == "" {
 			continue
 		}
 		problem := problemOf(s.tryBucket(ctx, b.Place(), write && b.Epoch == s.home.Epoch))

@@ -87,7 +87,8 @@ func wantListed[T any](t *testing.T, dir, method string, list []T, where string)
 			t.Fatal(err)
 		}
 		for _, m := range declares.FindAllStringSubmatch(string(source), -1) {
-			if declared++; !slices.ContainsFunc(list, func(v T) bool { return typeName(v) == m[1] }) {
+			declared++
+			if !slices.ContainsFunc(list, func(v T) bool { return typeName(v) == m[1] }) {
 				t.Errorf("%s is declared in %s, but is missing from the list of %s", m[1], filepath.Base(file), where)
 			}
 		}

@@ -58,7 +58,8 @@ func (f finding) search(place string, data []byte, pieces map[string]*mark) {
 	}
 	letters := 0
 	for i, c := range data {
-		if letters++; c|0x20 < 'a' || c|0x20 > 'z' {
+		letters++
+		if c|0x20 < 'a' || c|0x20 > 'z' {
 			letters = 0
 		} else if letters >= pieceLetters {
 			if m := pieces[string(data[i+1-pieceLetters:i+1])]; m != nil {

@@ -147,7 +147,8 @@ func (s *erasureScene) write(kinds []string) {
 	for _, room := range []string{"#stays", "#expires", "#deleted"} { // first, because the log is compacted behind them
 		r := s.bob.Say(s.t, room, "a draft").Result
 		in := chat.Where{ID: r.Conversation}
-		if s.edit(in, r.Seq, "an edit in "+room, true); room == "#stays" {
+		s.edit(in, r.Seq, "an edit in "+room, true)
+		if room == "#stays" {
 			later(s.bob, chat.Unsend{In: in, Seq: r.Seq})
 		}
 	}

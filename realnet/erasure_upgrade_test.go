@@ -46,7 +46,8 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	}
 	replaced := []string{"and a tpyo", "taken back"}
 	for _, text := range replaced {
-		if t.Logf("before, %q is in %v", text, holders(text)); len(holders(text)) < len(dirs) {
+		t.Logf("before, %q is in %v", text, holders(text))
+		if len(holders(text)) < len(dirs) {
 			t.Fatal("not each server has it")
 		}
 	}
@@ -72,7 +73,8 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 		return !slices.ContainsFunc(bob.statuses(t), func(st *wire.StatusReply) bool { return !isPurged(st, 0) })
 	})
 	for _, text := range append(replaced, "tpyo") {
-		if t.Logf("after, %q is in %v", text, holders(text)); len(holders(text)) > 0 {
+		t.Logf("after, %q is in %v", text, holders(text))
+		if len(holders(text)) > 0 {
 			t.Error("it is still there")
 		}
 	}

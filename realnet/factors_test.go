@@ -99,7 +99,8 @@ func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 		c.want(devices[slices.Index(got, chat.OK)], loginAda, chat.OK) // as after a lost answer
 	}
 	for i := range 5 {
-		if c.want(c.device(chat.ByCode, "wrong"), loginAda, chat.BadCode); i == 2 {
+		c.want(c.device(chat.ByCode, "wrong"), loginAda, chat.BadCode)
+		if i == 2 {
 			c.killLeader()
 		}
 	}

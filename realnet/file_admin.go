@@ -136,10 +136,12 @@ func (f *files) suspectMissing(found []blob.Copy) (missing []blob.Copy) {
 		select {
 		case rows := <-page:
 			for _, row := range rows {
-				if after = row.ID; here[row.Key()] || !lacks(f.store.Path(row.Key())) {
+				after = row.ID
+				if here[row.Key()] || !lacks(f.store.Path(row.Key())) {
 					continue
 				}
-				if f.suspect(row.Key()); row.State == chat.FileStored && (bucket.URL == "" || row.Bucket != bucket.Since) {
+				f.suspect(row.Key())
+				if row.State == chat.FileStored && (bucket.URL == "" || row.Bucket != bucket.Since) {
 					missing = append(missing, blob.Copy{Key: row.Key(), Size: row.Size, Damaged: true})
 				}
 			}

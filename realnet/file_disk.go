@@ -136,7 +136,8 @@ func (f *files) tryWrite(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if draft.Discard(); f.disk.elsewhere.Load() {
+	draft.Discard()
+	if f.disk.elsewhere.Load() {
 		return f.store.Mark()
 	}
 	return nil

@@ -116,7 +116,8 @@ func (c cutter) stop() { c.timer.Stop() }
 
 // at sets the time of the cut; the zero time is none.
 func (c cutter) at(deadline time.Time) error {
-	if c.stop(); !deadline.IsZero() {
+	c.stop()
+	if !deadline.IsZero() {
 		c.timer.Reset(time.Until(deadline))
 	}
 	return nil

@@ -91,7 +91,8 @@ const (
 // run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals that a backup has
 // held back.
 func (f *files) run(ctx context.Context) {
-	if f.scan(ctx); ctx.Err() != nil {
+	f.scan(ctx)
+	if ctx.Err() != nil {
 		return
 	}
 	close(f.scanned)
@@ -324,7 +325,8 @@ const roomEvery = 4 << 20
 
 func (r *roomyReader) Read(b []byte) (int, error) {
 	if r.unchecked <= 0 && r.left > 0 {
-		if r.unchecked = roomEvery; !r.files.hasRoom(r.left) {
+		r.unchecked = roomEvery
+		if !r.files.hasRoom(r.left) {
 			return 0, syscall.ENOSPC
 		}
 	}

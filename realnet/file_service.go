@@ -159,7 +159,8 @@ func (b *uploadBody) upload(head *wire.UploadHead) transfer.Upload {
 }
 
 func (b *uploadBody) setDeadline(at time.Time) error {
-	if b.deadline.Stop(); !at.IsZero() {
+	b.deadline.Stop()
+	if !at.IsZero() {
 		b.deadline.Reset(time.Until(at))
 	}
 	return nil
@@ -181,7 +182,8 @@ func (b *uploadBody) Read(to []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if b.data = part.GetData(); len(part.GetSum()) > 0 {
+		b.data = part.GetData()
+		if len(part.GetSum()) > 0 {
 			b.sum = part.GetSum()
 		} else if len(b.data) == 0 {
 			return 0, badUpload("a part of the upload has neither data nor the SHA-256")

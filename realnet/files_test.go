@@ -170,7 +170,8 @@ func TestFileRights(t *testing.T) {
 	refused := func(p *realnettest.Person, key chat.FileKey, offset int64, code string) {
 		t.Helper()
 		got, err := p.Download(patient(t), c.Addresses()[0], key, offset)
-		if wantRefusal(t, err, code, ""); len(got) > 0 {
+		wantRefusal(t, err, code, "")
+		if len(got) > 0 {
 			t.Errorf("%s got %d bytes", p.Name, len(got))
 		}
 	}
@@ -212,12 +213,14 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if send(u); strings.HasPrefix(why, "ends") {
+		send(u)
+		if strings.HasPrefix(why, "ends") {
 			_, err = u.Answer()
 		} else {
 			_, err = u.Finish(sha256.Sum256(data))
 		}
-		if wantRefusal(t, err, "E_BAD_FILE", why); c.onDisk(0) != 0 {
+		wantRefusal(t, err, "E_BAD_FILE", why)
+		if c.onDisk(0) != 0 {
 			t.Fatalf("%s: something is left", why)
 		}
 	}
@@ -248,7 +251,8 @@ func TestStalledUploadEnds(t *testing.T) {
 		u.Write(make([]byte, 10))
 		_, err = u.Answer()
 	}
-	if wantRefusal(t, err, "E_STALLED", "of 1000 bytes"); c.onDisk(0) != 0 {
+	wantRefusal(t, err, "E_STALLED", "of 1000 bytes")
+	if c.onDisk(0) != 0 {
 		t.Error("something is left")
 	}
 }
@@ -358,7 +362,8 @@ func TestDiskTroubleStopsOnlyFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := c.ada.Upload(patient(t), c.Addresses()[0], 1, "file", someBytes(10))
-		if wantRefusal(t, err, "E_DISK", "not a directory"); err != nil && strings.Contains(err.Error(), c.Dir(0)) {
+		wantRefusal(t, err, "E_DISK", "not a directory")
+		if err != nil && strings.Contains(err.Error(), c.Dir(0)) {
 			t.Errorf("the client is told a path: %v", err)
 		}
 		c.ada.Say(t, "ada", "still here")

@@ -69,7 +69,8 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 		if r.Long {
 			s.taken.add(replica.Taken{Conn: r.Conn, ID: r.ID})
 		}
-		if underWay = underWay || r.Class == session.Unknown; s.awaitRepeat(ctx, &r, asked) {
+		underWay = underWay || r.Class == session.Unknown
+		if s.awaitRepeat(ctx, &r, asked) {
 			continue
 		}
 		if underWay && r.Class == session.NotApplied {

@@ -110,7 +110,8 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	}
 	c.socket.hold(size)
 	defer c.handled(size)
-	if c.awaitRoom(); c.finished() {
+	c.awaitRoom()
+	if c.finished() {
 		return nil
 	}
 	if err := s.keepCommands(f.GetCalls(), size); err != nil {

@@ -59,7 +59,8 @@ func TestForwardingEndsWithTheLeader(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if startGateway(t).server.awaitOtherLeader(ctx, 2); ctx.Err() != nil {
+	startGateway(t).server.awaitOtherLeader(ctx, 2)
+	if ctx.Err() != nil {
 		t.Error("n1 leads, and the wait for n2 goes on")
 	}
 }

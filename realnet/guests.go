@@ -97,7 +97,8 @@ func (l guestListener) Accept() (net.Conn, error) {
 		}
 		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
 			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
-		if c.guest.Of = c; l.guests.connected(c) {
+		c.guest.Of = c
+		if l.guests.connected(c) {
 			return c, nil
 		}
 	}

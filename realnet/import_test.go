@@ -82,7 +82,8 @@ func TestImportOutlastsTheLeader(t *testing.T) {
 	calls.Go(func() { _, batchErr = im.Messages(ctx, im.batch(1, 100)) })
 	calls.Go(func() { file, uploadErr = im.Upload(ctx, 1, "a.txt", 5, strings.NewReader("hello")) })
 	c.Abort(leader)
-	if calls.Wait(); batchErr != nil || uploadErr != nil {
+	calls.Wait()
+	if batchErr != nil || uploadErr != nil {
 		t.Fatal(batchErr, uploadErr)
 	}
 	list := im.batch(91, 20)

@@ -23,7 +23,8 @@ func (l *loop) noteRound() {
 	if w.round != 0 {
 		l.pauses.Note("a round of the state machines", now-w.round)
 	}
-	if w.round, w.pending = 0, l.pending(); w.pending == 0 {
+	w.round, w.pending = 0, l.pending()
+	if w.pending == 0 {
 		w.commit = 0
 	} else if w.commit == 0 {
 		w.commit = now

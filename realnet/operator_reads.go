@@ -142,7 +142,8 @@ func ReadRooms(ctx context.Context, dir string) (rooms []chat.RoomOverview, err 
 			return nil, err
 		}
 		page, err := wire.DecodeRooms(answer)
-		if rooms = append(rooms, page.Rooms...); err != nil || !page.More || len(page.Rooms) == 0 {
+		rooms = append(rooms, page.Rooms...)
+		if err != nil || !page.More || len(page.Rooms) == 0 {
 			return rooms, err
 		}
 	}

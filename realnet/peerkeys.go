@@ -64,7 +64,8 @@ func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown 
 	if err := s.keys.set(p.id, key); err != nil {
 		return err
 	}
-	if p.keyless.Store(!fingerprint.Known(key)); fingerprint.Known(key) && !encrypted {
+	p.keyless.Store(!fingerprint.Known(key))
+	if fingerprint.Known(key) && !encrypted {
 		return errUseTLS
 	}
 	return nil

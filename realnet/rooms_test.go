@@ -126,12 +126,14 @@ func benchmarkRoomDelivery(b *testing.B, connected int) {
 		<-pace
 		begin := time.Now()
 		r, err := clients[n%len(clients)].Do(b.Context(), chat.Send{To: chat.General, Body: fmt.Sprintf("%256d", n)})
-		if must(err); r.Code != "" {
+		must(err)
+		if r.Code != "" {
 			b.Fatal(r.Code)
 		}
 		for _, feed := range feeds {
 			p, err := feed.Next(b.Context())
-			if must(err); p.Message == nil || p.Message.Seq != r.Result.Seq {
+			must(err)
+			if p.Message == nil || p.Message.Seq != r.Result.Seq {
 				b.Fatalf("%+v instead of message %d", p.Event, r.Result.Seq)
 			}
 			feed.Ack(p.Event.N)

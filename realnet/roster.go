@@ -93,12 +93,14 @@ func (r *roster) set(c *raft.Members) {
 		switch p := r.peer(s.ID); {
 		case s.ID == r.server.home.ID:
 		case p == nil:
-			if peers[s.ID] = newPeer(r.server, s.ID); r.dialing {
+			peers[s.ID] = newPeer(r.server, s.ID)
+			if r.dialing {
 				peers[s.ID].quietUntil = r.server.now() + leaderlessFor
 				peers[s.ID].start(&r.senders)
 			}
 		default:
-			if peers[s.ID] = p; s.Address != before.Server(s.ID).Address {
+			peers[s.ID] = p
+			if s.Address != before.Server(s.ID).Address {
 				r.server.log.Info("peer has a new address", "peer", NodeName(s.ID), "address", s.Address)
 				p.redial()
 			}

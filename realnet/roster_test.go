@@ -118,7 +118,8 @@ func TestListenFollowsAddress(t *testing.T) {
 	for _, cfg := range []ServerConfig{{Advertise: "127.0.0.1:1", Listen: there.Addr().String()}, {}} {
 		p.stop()
 		p.cfg.Advertise, p.cfg.Listen = cfg.Advertise, cfg.Listen
-		if p.start(); p.n1.Addr() != there.Addr().String() {
+		p.start()
+		if p.n1.Addr() != there.Addr().String() {
 			t.Errorf("n1 listens at %s, want %s", p.n1.Addr(), there.Addr())
 		}
 	}

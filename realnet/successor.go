@@ -161,7 +161,8 @@ func meet(ctx context.Context, address string, own tls.Certificate, want trust.K
 	defer stop()
 	var m met
 	cc, hangUp, err := dialOnce(ctx, address, own, func(certs []*x509.Certificate) error {
-		if m.cluster, m.key = certs[0].Subject.SerialNumber, fingerprint.Of(certs[0]); fingerprint.Known(want) && m.key != want {
+		m.cluster, m.key = certs[0].Subject.SerialNumber, fingerprint.Of(certs[0])
+		if fingerprint.Known(want) && m.key != want {
 			return wrongKey(address, certs[0], want, "")
 		}
 		return nil
@@ -497,7 +498,8 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 				pause = callEvery
 			}
 		}
-		if l.warn(topic, l.warningOf(ancestor, old, m, proof != nil)); m.cluster == "" && l.now() > eagerFor {
+		l.warn(topic, l.warningOf(ancestor, old, m, proof != nil))
+		if m.cluster == "" && l.now() > eagerFor {
 			pause = callRarely
 		}
 		select {

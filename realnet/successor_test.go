@@ -73,7 +73,8 @@ func TestOnlyASuccessorStopsAServer(t *testing.T) {
 	stops := func(shown tls.Certificate, r *wire.MeetRequest) bool {
 		_, end := serveUntil(t, cfg)
 		m := meet(t.Context(), h.Listen, shown, trust.Key{}, r)
-		if _ = end(); m.cluster != h.id() {
+		_ = end()
+		if m.cluster != h.id() {
 			t.Fatal(m.err)
 		}
 		return errors.Is(MayServe(cfg.Dir), ErrSuperseded)

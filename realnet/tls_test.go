@@ -206,19 +206,22 @@ func (s *clearStream) SendMsg(any) error {
 // In clear text a server neither believes the address of a page, nor tells the key for its own tickets.
 func TestPageNotesNeedTLS(t *testing.T) {
 	p, note := newPair(t, true), &wire.PageNote{Address: "https://n2.chat.test"}
-	if p.link(dialer{page: note}, accepted); p.n1.pages.View().Notes[2] != nil {
+	p.link(dialer{page: note}, accepted)
+	if p.n1.pages.View().Notes[2] != nil {
 		t.Error("n1 believes clear text")
 	}
 	d := showing(p.n2)
 	d.page = note
-	if p.link(d, accepted); p.n1.pages.View().Notes[2].GetAddress() != note.Address {
+	p.link(d, accepted)
+	if p.n1.pages.View().Notes[2].GetAddress() != note.Address {
 		t.Error("n1 does not believe n2")
 	}
 	p.n1.pages.Hear(1, &wire.PageNote{TicketKey: []byte("key")})
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	stream := &clearStream{}
-	if p.n1.tellPage(ended, &peerLink{stream: stream}); stream.sent > 0 {
+	p.n1.tellPage(ended, &peerLink{stream: stream})
+	if stream.sent > 0 {
 		t.Error("n1 tells its key in clear text")
 	}
 }
@@ -239,7 +242,8 @@ func TestPeerWithAnotherKey(t *testing.T) {
 func TestFoundersBeginWithTLS(t *testing.T) {
 	conn, first := must(newPair(t, true).port.Accept()), make([]byte, 1)
 	defer conn.Close()
-	if must(conn.Read(first)); first[0] != handshakeRecord {
+	must(conn.Read(first))
+	if first[0] != handshakeRecord {
 		t.Errorf("n1 begins with %q", first)
 	}
 }
@@ -306,7 +310,8 @@ func TestServerNeedsItsKey(t *testing.T) {
 		}
 	}
 	_ = os.Chmod(path, 0o644)
-	if must(openKeys(p.cfg.Dir, p.n1.home)); must(os.Stat(path)).Mode() != 0o600 {
+	must(openKeys(p.cfg.Dir, p.n1.home))
+	if must(os.Stat(path)).Mode() != 0o600 {
 		t.Error("the key stays open to others")
 	}
 	refused(os.Remove(path), "no such file")

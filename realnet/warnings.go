@@ -66,7 +66,8 @@ func (l *loop) noteRollback(account string) {
 	if l.rollbacks == nil {
 		l.rollbacks = map[string]time.Duration{}
 	}
-	if l.rollbacks[account] = l.now(); len(l.rollbacks) > maxReports {
+	l.rollbacks[account] = l.now()
+	if len(l.rollbacks) > maxReports {
 		delete(l.rollbacks, l.reporters()[maxReports])
 	}
 }

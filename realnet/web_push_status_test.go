@@ -28,7 +28,8 @@ func TestWebPushWarnings(t *testing.T) {
 		"restored, no user": {wire.Role_ROLE_LEADER, replica.WebPushStatus{Unconfirmed: true}, nil},
 	} {
 		reply := &wire.StatusReply{Role: c.role}
-		if describeWebPush(reply, &c.status); !slices.Equal(reply.WarningTopics, c.want) || len(reply.Warnings) != len(c.want) {
+		describeWebPush(reply, &c.status)
+		if !slices.Equal(reply.WarningTopics, c.want) || len(reply.Warnings) != len(c.want) {
 			t.Errorf("%s: %q, %q; want the topics %q", name, reply.WarningTopics, reply.Warnings, c.want)
 		}
 	}

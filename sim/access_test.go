@@ -34,7 +34,8 @@ func TestTakeoversAndGuestUploads(t *testing.T) {
 				met, left = met+r.Stats.Marks[mark], left-1
 			}
 		}
-		if t.Logf("%d times: %s", met, mark); met == 0 {
+		t.Logf("%d times: %s", met, mark)
+		if met == 0 {
 			t.Errorf("no world has met this: %s", mark)
 		}
 	}

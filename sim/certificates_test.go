@@ -19,11 +19,13 @@ func TestCertificatesUnderFaults(t *testing.T) {
 		}
 		n++
 		r := Run(p)
-		if looks += r.Stats.Checks.Of("certificates"); r.Failure != nil {
+		looks += r.Stats.Checks.Of("certificates")
+		if r.Failure != nil {
 			t.Fatalf("seed %d: %v", seed, r.Failure)
 		}
 	}
-	if t.Log(looks, "commands"); looks == 0 {
+	t.Log(looks, "commands")
+	if looks == 0 {
 		t.Error("no world has ordered")
 	}
 }

@@ -31,7 +31,8 @@ func TestCommandsMeetEveryJob(t *testing.T) {
 	for kind := range crowd.Jobs() {
 		r := Run(onlyJob(kind))
 		held := r.Stats.Marks["commands meet a stage of a job"]
-		if t.Logf("job %d: %d stages held, %d events", kind, held, r.Stats.Events); r.Failure != nil || held == 0 {
+		t.Logf("job %d: %d stages held, %d events", kind, held, r.Stats.Events)
+		if r.Failure != nil || held == 0 {
 			t.Errorf("job %d: %v", kind, r.Failure)
 		}
 	}

@@ -31,7 +31,8 @@ func TestWholeClusterGoesBack(t *testing.T) {
 		}
 	}
 	for _, m := range []Mark{coverage.NoticedRollback, coverage.RollbackWasPassed, coverage.RollbackWasCompact} {
-		if t.Logf("%d times: %s", met[m], m); met[m] == 0 {
+		t.Logf("%d times: %s", met[m], m)
+		if met[m] == 0 {
 			t.Errorf("never: %s", m)
 		}
 	}

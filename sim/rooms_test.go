@@ -24,7 +24,8 @@ func TestRoomsUnderFaults(t *testing.T) {
 		}
 		n++
 		r := runSeed(seed, p.Profile)
-		if judge(t, seedFlags(seed, p.Profile), &r); r.Failure != nil {
+		judge(t, seedFlags(seed, p.Profile), &r)
+		if r.Failure != nil {
 			continue
 		}
 		for m := range r.Stats.Marks {

@@ -54,7 +54,8 @@ func TestRules(t *testing.T) {
 			w.Live()
 			r := w.Result()
 			judge(t, fmt.Sprintf("-run 'TestRules/^%d$' -rule-worlds=%d", seed, seed+1), &r)
-			if t.Logf("%d entries", r.Stats.Committed); r.Stats.Committed < 1000 && r.Failure == nil {
+			t.Logf("%d entries", r.Stats.Committed)
+			if r.Stats.Committed < 1000 && r.Failure == nil {
 				t.Error("servers have refused a third of the crowd's commands before the log")
 			}
 			countMet(met, w.Checks.Ledger.Model, &r)

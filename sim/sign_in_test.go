@@ -31,7 +31,8 @@ func TestSignInUnderFaults(t *testing.T) {
 		}
 	}
 	for _, mark := range wantedSignInMarks {
-		if t.Logf("%d times: %s", met[mark], mark); met[mark] == 0 {
+		t.Logf("%d times: %s", met[mark], mark)
+		if met[mark] == 0 {
 			t.Errorf("no world has met this: %s", mark)
 		}
 	}

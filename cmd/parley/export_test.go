@@ -95,7 +95,8 @@ func TestPersonalExport(t *testing.T) {
 
 	p.wrap = func(l app.Link) app.Link { return smallPages{l, client.ErrWrongBytes} }
 	zipped, said := p.as("ada", exit.No, "export -")
-	if exportHas(t, zipped, "own-note", `"name":"b.txt"`, "!second"); !strings.Contains(said, `not exported: file "b.txt"`) {
+	exportHas(t, zipped, "own-note", `"name":"b.txt"`, "!second")
+	if !strings.Contains(said, `not exported: file "b.txt"`) {
 		t.Errorf("it says %s", said)
 	}
 	p.wrap = func(l app.Link) app.Link { return smallPages{l, &client.FileError{Code: string(chat.LostFile)}} }

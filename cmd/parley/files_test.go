@@ -154,7 +154,8 @@ type uploads struct {
 
 func (u uploads) Upload(ctx context.Context, up client.Upload) (chat.File, error) {
 	f, err := u.Link.Upload(ctx, up)
-	if *u.files = append(*u.files, f); u.crash {
+	*u.files = append(*u.files, f)
+	if u.crash {
 		return chat.File{}, errors.New("crashed")
 	}
 	return f, err

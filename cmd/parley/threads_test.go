@@ -227,7 +227,8 @@ func (p *inProcess) watch(who string, args ...string) (until func(text string) [
 	return func(text string) (seen []string) {
 		p.Helper()
 		for lines.Scan() {
-			if seen = append(seen, lines.Text()); strings.Contains(lines.Text(), text) {
+			seen = append(seen, lines.Text())
+			if strings.Contains(lines.Text(), text) {
 				return seen
 			}
 		}

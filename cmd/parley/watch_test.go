@@ -57,7 +57,8 @@ func TestWatchOwnMessages(t *testing.T) {
 		var got []string
 		for lines := bufio.NewScanner(out); len(got) < len(c.want) && lines.Scan(); {
 			_, line, json := strings.Cut(lines.Text(), `,"conv"`)
-			if line = `"conv"` + line; !json {
+			line = `"conv"` + line
+			if !json {
 				line = lines.Text()
 			}
 			line = sequence.ReplaceAllString(line, `"seq":N,`)

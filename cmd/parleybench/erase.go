@@ -69,7 +69,8 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 			if err != nil {
 				return fmt.Errorf("%s: %w", kind, err)
 			}
-			if rows = append(rows, row); i < len(o.erase)-1 { // the table may be many minutes away
+			rows = append(rows, row)
+			if i < len(o.erase)-1 { // the table may be many minutes away
 				fmt.Fprintf(os.Stderr, "after %.0f s: %s\n", clock().Seconds(), row)
 			}
 		}
@@ -163,7 +164,8 @@ func (r *doomedRoom) timeErasure(ctx context.Context, own *cluster, o *options, 
 	ends, err := r.erase(ctx, own, reader, erasures[kind].command(r))
 	after := own.diskUse()
 	l.window.close()
-	if l.stop(); err != nil {
+	l.stop()
+	if err != nil {
 		return "", err
 	}
 	p99 := func(from, to time.Duration) string { return gauge.Digits(l.timeline.within([]span{{from, to}}).P99) }
@@ -187,7 +189,8 @@ func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd 
 		gone, failed = r.readable(ctx, reader)
 		return !gone
 	})
-	if ends.gone = clock(); err != nil || failed != nil {
+	ends.gone = clock()
+	if err != nil || failed != nil {
 		return ends, errors.Join(err, failed)
 	}
 	erased := uint64(reader.client.Pos().Index)
@@ -215,7 +218,8 @@ func poll(ctx context.Context, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, erasePatience)
 	defer cancel()
 	for !holds() {
-		if wait(ctx, 500*time.Millisecond, nil); ctx.Err() != nil {
+		wait(ctx, 500*time.Millisecond, nil)
+		if ctx.Err() != nil {
 			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
 		}
 	}

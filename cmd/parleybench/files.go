@@ -95,7 +95,8 @@ func until(ctx context.Context, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	for !holds() {
-		if wait(ctx, time.Millisecond, nil); ctx.Err() != nil {
+		wait(ctx, time.Millisecond, nil)
+		if ctx.Err() != nil {
 			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
 		}
 	}

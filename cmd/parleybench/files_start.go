@@ -84,10 +84,12 @@ func (l *load) restart(ctx context.Context, p *process, name string) (took [3]ti
 		return took, err
 	}
 	defer c.client.Close()
-	if c.partner, err = c, c.signup(ctx); err == nil {
+	c.partner, err = c, c.signup(ctx)
+	if err == nil {
 		err = c.share(ctx)
 	}
-	if took[1] = clock() - begin; err != nil {
+	took[1] = clock() - begin
+	if err != nil {
 		return took, err
 	}
 	err = until(ctx, "the server to find its files", func() bool {

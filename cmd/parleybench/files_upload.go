@@ -84,7 +84,8 @@ func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (to
 	}
 	took[1], begin = clock()-begin, clock()
 	file, err := s.upload(ctx, c)
-	if took[2] = clock() - begin; err != nil {
+	took[2] = clock() - begin
+	if err != nil {
 		return took, err
 	}
 	err = own.awaitCopies(ctx, file)

@@ -68,7 +68,8 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 		}
 		laterTook := clock() - indexed
 		l.window.close()
-		if l.stop(); err != nil {
+		l.stop()
+		if err != nil {
 			return err
 		}
 		serverMB := 0.0

@@ -116,7 +116,8 @@ func (p *page) stayOnline(ctx context.Context) {
 	for at, failures, search := p.home, 0, true; ctx.Err() == nil; failures++ {
 		told := p.connect(ctx, p.day.origins[at], search)
 		worked := p.online.Swap(false)
-		if search = told || !worked; worked {
+		search = told || !worked
+		if worked {
 			failures = 0
 		}
 		at = (at + 1 + rand.IntN(len(p.day.origins)-1)) % len(p.day.origins)
@@ -315,7 +316,8 @@ func (p *page) command(format string, args ...any) {
 }
 
 func (p *page) sendCommand() {
-	if p.awaited = 0; len(p.commands) > 0 {
+	p.awaited = 0
+	if len(p.commands) > 0 {
 		p.call(`"dseq":%d,"through":%d,%s`, p.dseq, p.dseq-1, p.commands[0])
 		p.awaited, p.quietSince = p.lastCall, clock()
 	}

@@ -129,7 +129,8 @@ func TestAPIWithBolt(t *testing.T) {
 			r, err := c.ada.Query(patient(t), replica.History{With: "#ops", After: read, Limit: 500})
 			wantNil(t, err)
 			for i, m := range r.Thread.Messages {
-				if read = m.Seq; answered[r.Thread.Author(i)][m.ReplyTo] {
+				read = m.Seq
+				if answered[r.Thread.Author(i)][m.ReplyTo] {
 					repeated[r.Thread.Author(i)]++
 				} else if m.Program {
 					answered[r.Thread.Author(i)][m.ReplyTo] = true
@@ -140,7 +141,8 @@ func TestAPIWithBolt(t *testing.T) {
 	for round := range rounds {
 		var victim int
 		for i := 1; i <= each; i++ {
-			switch c.ada.Say(t, "#ops", fmt.Sprint("@keyed @keyless ", round*each+i)); i {
+			c.ada.Say(t, "#ops", fmt.Sprint("@keyed @keyless ", round*each+i))
+			switch i {
 			case 1: // both are connected again, so the next kill meets them at work
 				await(round*each + 1)
 				victim = []int{c.leader(), int(c.current.Load())}[round%2]

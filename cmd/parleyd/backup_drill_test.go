@@ -38,7 +38,8 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	o.sees("backup delete --before-restore", cli.ExitOK, live)
 	s.kill(0)
 	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
-	if o.sees(deletion, cli.ExitOK, live); cli.Exists(folder, live) {
+	o.sees(deletion, cli.ExitOK, live)
+	if cli.Exists(folder, live) {
 		t.Errorf("%s stays after the confirmation", live)
 	}
 }

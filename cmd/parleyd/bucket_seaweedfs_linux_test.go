@@ -136,7 +136,8 @@ func (u *bucketUser) runs(code int, want string, args ...string) string {
 	cmd := parleyd(args...)
 	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+servertest.BucketKey, "AWS_SECRET_ACCESS_KEY="+servertest.BucketSecret)
 	said, _ := cmd.CombinedOutput() // the code says it
-	if fmt.Fprintf(u.said, "%s", said); cmd.ProcessState.ExitCode() != code || !bytes.Contains(said, []byte(want)) {
+	fmt.Fprintf(u.said, "%s", said)
+	if cmd.ProcessState.ExitCode() != code || !bytes.Contains(said, []byte(want)) {
 		u.t.Fatalf("%s: exit %d, want %d and %q:\n%s", args, cmd.ProcessState.ExitCode(), code, want, said)
 	}
 	return string(said)
@@ -239,7 +240,8 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("unsend deletes the object")
 	gone := files[1]
-	if files = slices.Delete(files, 1, 2); !s3.has("files", gone) {
+	files = slices.Delete(files, 1, 2)
+	if !s3.has("files", gone) {
 		t.Fatalf("the bucket has only %v", s3.objects("files"))
 	}
 	u.unsend(gone)

@@ -138,7 +138,8 @@ func rewriteZip(t *testing.T, file string, change func(string) string) (text, ch
 		_, _ = io.WriteString(to, change(string(content)))
 	}
 	changed = filepath.Join(t.TempDir(), "changed.zip")
-	if _ = w.Close(); os.WriteFile(changed, out.Bytes(), 0o600) != nil {
+	_ = w.Close()
+	if os.WriteFile(changed, out.Bytes(), 0o600) != nil {
 		t.Fatal("cannot write", changed)
 	}
 	return text, changed
@@ -441,7 +442,8 @@ func TestExportOfAnImport(t *testing.T) {
 	first := importedFrom(t, sample)
 	var readers []string
 	for a, err := range realnet.ReadAccounts(patient(t), first.Dir(0), "") {
-		if first.must(err); !a.Bot && !a.Suspended && len(readers) < 8 {
+		first.must(err)
+		if !a.Bot && !a.Suspended && len(readers) < 8 {
 			readers = append(readers, a.Name)
 		}
 	}

@@ -163,7 +163,8 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 		}
 	}
 	code, piped, stderr := outcome(t, "backup", "create", "-", "--data", s.dirs[2])
-	if a.must(os.WriteFile(stopped, []byte(piped), 0o600)); code != cli.ExitOK {
+	a.must(os.WriteFile(stopped, []byte(piped), 0o600))
+	if code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
 	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", stopped)

@@ -33,7 +33,8 @@ func TestNamedCommandsExist(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	faults, commands := checkedProgram().Faults(hinttest.Texts(t, "../.."))
-	if t.Log(commands, "commands"); len(faults) > 0 || commands < 200 {
+	t.Log(commands, "commands")
+	if len(faults) > 0 || commands < 200 {
 		t.Errorf("among %d commands:\n%s", commands, strings.Join(faults, "\n"))
 	}
 }

@@ -24,7 +24,8 @@ type importProgress struct{ accounts, begun, messages, finished int }
 func progressOf(site chat.ImportSite) importProgress {
 	p := importProgress{accounts: len(site.Accounts), begun: len(site.Conversations)}
 	for _, c := range site.Conversations {
-		if p.messages += int(c.Messages); c.Done {
+		p.messages += int(c.Messages)
+		if c.Done {
 			p.finished++
 		}
 	}
@@ -97,7 +98,8 @@ func TestImportKilledFiveTimes(t *testing.T) {
 	}
 	calm := newExportSite(t, 1)
 	got, want := disturbed.finishImport(export), calm.finishImport(export)
-	if got.Already = 0; got != want || want != (importBalance{counts.Records, counts.Messages, counts.Records - counts.Messages, 0}) {
+	got.Already = 0
+	if got != want || want != (importBalance{counts.Records, counts.Messages, counts.Records - counts.Messages, 0}) {
 		t.Errorf("the balances are %+v and %+v, and the export has %+v", got, want, counts)
 	}
 	readers := []string{"ada", "bob", "gil"}

@@ -186,7 +186,8 @@ func (r *restorer) followLine(machine int, line string) error {
 	}
 	out, code := r.shell(machine, filled)
 	r.t.Logf("$ %s\n%s", line, out)
-	if r.printed += out; code != wantCode {
+	r.printed += out
+	if code != wantCode {
 		return fmt.Errorf("%s: exit code %d, want %d", line, code, wantCode)
 	}
 	return nil

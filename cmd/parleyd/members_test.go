@@ -129,7 +129,8 @@ func (w *writer) write(ctx context.Context) {
 		begin := time.Now()
 		r, err := w.client.Do(context.Background(), chat.Send{To: w.name, Body: fmt.Sprint(w.acked + 1)})
 		w.mu.Lock()
-		if w.acked, w.longest = w.acked+1, max(w.longest, time.Since(begin)); err != nil || r.Result.Seq != uint64(w.acked) {
+		w.acked, w.longest = w.acked+1, max(w.longest, time.Since(begin))
+		if err != nil || r.Result.Seq != uint64(w.acked) {
 			w.failed = fmt.Errorf("message %d of %s is number %d: %q %v", w.acked, w.name, r.Result.Seq, r.Code, err)
 		}
 		w.mu.Unlock()
@@ -146,7 +147,8 @@ func (w *writer) goesOn(t *testing.T) (longest time.Duration) {
 		if w.failed != nil {
 			t.Fatal(w.failed)
 		}
-		if longest, w.longest = max(longest, w.longest), 0; from < 0 {
+		longest, w.longest = max(longest, w.longest), 0
+		if from < 0 {
 			from = w.acked
 		}
 		return w.acked >= from+5

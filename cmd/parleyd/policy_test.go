@@ -65,7 +65,8 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	first.sees("set backup-every off", cli.ExitOK, "backup-every is off")
 	s.logs(1, "no more backups go to this folder")
 	late := s.join(token)
-	if s.logs(late, "this server makes no backups"); strings.Contains(s.running[late].Log.String(), "backup made") {
+	s.logs(late, "this server makes no backups")
+	if strings.Contains(s.running[late].Log.String(), "backup made") {
 		t.Error("a server that joins makes a backup, although the cluster has turned them off")
 	}
 }

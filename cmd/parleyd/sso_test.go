@@ -249,7 +249,8 @@ func TestBackChannelLogout(t *testing.T) {
 	post(c.provider.LogoutToken("ada", oidctest.Claims{"sid": "another"}), http.StatusOK)
 
 	token := c.provider.LogoutToken("bob", oidctest.Claims{"sub": nil, "sid": "sid-bob"})
-	if post(token, http.StatusOK); !c.isSignedOut(bob) {
+	post(token, http.StatusOK)
+	if !c.isSignedOut(bob) {
 		t.Error("bob is still signed in")
 	}
 	bob = c.signIn(c.redirect(0, "bob"), chat.OK)
@@ -329,7 +330,8 @@ func TestSSOCommands(t *testing.T) {
 	o.sees(c.setCommand()+"--issuer "+second.Issuer, cli.ExitUsage, "cannot sign in again: ada, bob")
 	o.sees("sso off", cli.ExitUsage, "cannot sign in again: ada, bob")
 	o.sees("sso --json", cli.ExitOK, c.provider.Issuer)
-	if o.sees("user unlink bob", cli.ExitOK, "parleyd user reset bob"); !c.isSignedOut(bob) {
+	o.sees("user unlink bob", cli.ExitOK, "parleyd user reset bob")
+	if !c.isSignedOut(bob) {
 		t.Error("bob is still signed in")
 	}
 	o.sees("sso off --yes", cli.ExitOK, "--reset-links")
@@ -347,7 +349,8 @@ func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	c.signIn(c.redirect(0, "ada"), chat.OK)
 	file, next := filepath.Join(t.TempDir(), "backup"), c.machine()
 	c.on(0, "backup", "create", file)
-	if c.kill(0); strings.Contains(c.on(0, "log", "inspect"), oidctest.SecretPrefix) {
+	c.kill(0)
+	if strings.Contains(c.on(0, "log", "inspect"), oidctest.SecretPrefix) {
 		t.Error("log inspect shows a token")
 	}
 	o, before := c.operator(next), c.provider.Requests(oidctest.TokenPath)

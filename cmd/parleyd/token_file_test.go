@@ -78,7 +78,8 @@ func TestWrappedTokens(t *testing.T) {
 		return "Use\r\n> <" + token[:30] + "\r\n> " + token[30:60] + "\r\n> " + token[60:] + ">.\r\nAda"
 	}
 	code, founder, _ := outcome(t, "init", "--data", t.TempDir(), "--name", "n1")
-	if founder = strings.TrimSpace(founder); code != cli.ExitOK {
+	founder = strings.TrimSpace(founder)
+	if code != cli.ExitOK {
 		t.Fatalf("init: exit code %d", code)
 	}
 	joiner := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []realnet.Key{{1}}, Code: make([]byte, 16)}.String()

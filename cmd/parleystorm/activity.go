@@ -116,7 +116,8 @@ func replay(list []attachment, viewer string) (a chat.Activity) {
 		case chat.Send:
 			a.Replies, a.LastReply = a.Replies+1, did.seq
 		case chat.Pin:
-			if a.PinnedBy = cmp.Or(a.PinnedBy, did.by); c.Remove {
+			a.PinnedBy = cmp.Or(a.PinnedBy, did.by)
+			if c.Remove {
 				a.PinnedBy = ""
 			}
 		case chat.React:

@@ -37,7 +37,8 @@ func (s *storm) drill() error {
 		}
 		plan := drillPlan[step]
 		r.fault, r.leader = &faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == plan.fault })], true
-		if step++; plan.victim != 0 {
+		step++
+		if plan.victim != 0 {
 			r.victim = s.servers[plan.victim-1]
 		}
 		more := s.files*step/len(drillPlan) - begun

@@ -214,7 +214,8 @@ func (s *storm) searchSecrets() error {
 	waited, size := time.Since(begin), 0
 	for _, v := range s.members() {
 		n, err := searchDirectory(v.dir, s.team.secrets)
-		if size += n; err != nil {
+		size += n
+		if err != nil {
 			return fmt.Errorf("%v says that it has purged everything, but %w", v, err)
 		}
 	}
@@ -246,7 +247,8 @@ func searchDirectory(dir string, erased map[string]bool) (size int, err error) {
 		}
 		size += len(content)
 		for _, word := range secretWord.FindAll(content, -1) {
-			if kept = kept || string(word) == keptSecret; erased[string(word)] {
+			kept = kept || string(word) == keptSecret
+			if erased[string(word)] {
 				return fmt.Errorf("%s has the erased text %q", path, word)
 			}
 		}

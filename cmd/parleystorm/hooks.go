@@ -135,7 +135,8 @@ func (p *person) post(send func(text string)) bool {
 
 func (p *person) findPost(text string) (chat.Message, bool) {
 	for m := range p.generalAfter(p.hook.read) {
-		if p.hook.read = m.Seq; m.Body == text {
+		p.hook.read = m.Seq
+		if m.Body == text {
 			return m, true
 		}
 	}
@@ -151,7 +152,8 @@ func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 				return // the judge decides whether that is right
 			}
 			for _, m := range t.Messages {
-				if seq = m.Seq; !yield(m) {
+				seq = m.Seq
+				if !yield(m) {
 					return
 				}
 			}

@@ -145,7 +145,8 @@ func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
 	for first := source == c.in; ; first = false {
 		size, err := source.Read(buffer)
 		if first && size > 0 {
-			if n.accepted.Add(1); buffer[0] != tlsHandshake {
+			n.accepted.Add(1)
+			if buffer[0] != tlsHandshake {
 				n.fail(fmt.Errorf("a connection to n%d is in clear text: %.30q", to, buffer[:size]))
 			}
 		}

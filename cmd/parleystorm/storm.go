@@ -116,7 +116,8 @@ func (s *storm) compareStores() (err error) {
 
 // findLevel asks the cluster of another program for its feature level. One of this module must have the newest.
 func (s *storm) findLevel() error {
-	if s.level = chat.NewestLevel; !s.foreign {
+	s.level = chat.NewestLevel
+	if !s.foreign {
 		return nil
 	}
 	return s.await("the feature level", func() error {

@@ -204,7 +204,8 @@ func TestCheckPosts(t *testing.T) {
 		var failure error
 		ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = errors.Join(failure, err) })}
 		ann.posts = map[string]uint64{"p1": 4, "p2": 6}
-		if ann.checkPosts(slices.Values(read)); (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
+		ann.checkPosts(slices.Values(read))
+		if (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
 			t.Errorf("got %v, want %q", failure, want)
 		}
 	}
@@ -234,7 +235,8 @@ func TestCheckActivity(t *testing.T) {
 			Reactions: []chat.Reaction{{Emoji: "👍", Count: 2, Names: []string{"bob", "ann"}, Mine: true}}}}
 		change(&m)
 		failure = nil
-		if ann.checkActivity(9, &m); (failure == nil) != (name == "") {
+		ann.checkActivity(9, &m)
+		if (failure == nil) != (name == "") {
 			t.Errorf("%q: the check says %v", name, failure)
 		}
 	}
@@ -285,7 +287,8 @@ func TestCheckFiles(t *testing.T) {
 	if !passes(f.File) || passes() || passes(chat.File{ID: 5, State: chat.FileLost}) {
 		t.Error("the check is wrong about a message that stands")
 	}
-	if f.fate.Store(takenBack); passes(f.File) || !passes() {
+	f.fate.Store(takenBack)
+	if passes(f.File) || !passes() {
 		t.Error("the check is wrong about a message that was taken back")
 	}
 }

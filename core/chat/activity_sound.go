@@ -64,7 +64,8 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 			a.count(msg)
 			a.changed = max(a.changed, msg.Index)
 			m.cold = append(m.cold, replyRow(msg, a.replies))
-			if m.s.markActive(c); msg.Placement == InThread {
+			m.s.markActive(c)
+			if msg.Placement == InThread {
 				r := c.active.add(seq)
 				runs[r.first] = r
 			}

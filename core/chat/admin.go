@@ -76,7 +76,8 @@ func (c SetRole) apply(s *State, x execution) {
 		wasAdmin := a.admin
 		s.setAdmin(a, c.Admin)
 		wasGuest := a.isGuest()
-		if s.setGuest(a, c.Guest); wasGuest {
+		s.setGuest(a, c.Guest)
+		if wasGuest {
 			s.giveTimeToLink(x.at, a)
 		}
 		if !wasAdmin {

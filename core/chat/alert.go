@@ -223,7 +223,8 @@ func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
 			n.alerts[kept], kept = *alert, kept+1
 		}
 	}
-	if n.alerts = n.alerts[:kept]; kept == 0 {
+	n.alerts = n.alerts[:kept]
+	if kept == 0 {
 		n.alerts = nil
 	}
 }

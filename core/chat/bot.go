@@ -109,7 +109,8 @@ func (c SetBotToken) apply(s *State, x execution) {
 
 func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 	credential := ""
-	if s.setToken(bot, hash); bot.hasToken() {
+	s.setToken(bot, hash)
+	if bot.hasToken() {
 		credential = TokenCredential(hash)
 		s.noteHolder(x, bot)
 	}

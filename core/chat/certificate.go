@@ -191,7 +191,8 @@ func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	switch {
 	case c.Failures == 0:
 	case c.Away:
-		if pause = min(5*time.Second<<min(c.Failures-1, 6), 5*time.Minute); again {
+		pause = min(5*time.Second<<min(c.Failures-1, 6), 5*time.Minute)
+		if again {
 			pause += 2 * time.Second // another server may have a route to the CA
 		}
 	case changed:

@@ -116,7 +116,8 @@ func (o *orderer) begin(c BeginOrder) time.Duration {
 	o.order++
 	ahead, from := c.DateMs, o.now
 	for c.Name, c.Order = testDomain, o.order; ; o.now += max(time.Second, o.s.Domain().Wait(c, int64(o.now))/2).Truncate(time.Second) {
-		if c.DateMs = o.now.Milliseconds() + ahead; o.s.Domain().Wait(c, int64(o.now)) <= 0 {
+		c.DateMs = o.now.Milliseconds() + ahead
+		if o.s.Domain().Wait(c, int64(o.now)) <= 0 {
 			break
 		}
 	}

@@ -80,7 +80,8 @@ func (c EndDevices) apply(s *State, x execution) {
 	if code == OK && !c.All && x.device != nil && c.Device == x.id {
 		code = Yourself
 	}
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
 	x.out.Result.UID = a.uid

@@ -35,7 +35,8 @@ func TestEndedDeviceIsToldByWhom(t *testing.T) {
 	for from, want := range map[string]string{"ada": "the administrator ada", "phone": `your device "phone"`, "": "an operator"} {
 		w, end := withFiles(t), EndDevices{Name: "cy", Device: dev("cy")}
 		w.operated(SetRole{Name: "ada", Admin: true}, OK)
-		if w.login(dev("phone"), "cy"); from == "" {
+		w.login(dev("phone"), "cy")
+		if from == "" {
 			w.operated(end, OK)
 		} else {
 			w.must(dev(from), end)

@@ -123,7 +123,8 @@ func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 	}
 	for i := range next.Certificates {
 		cert := &next.Certificates[i]
-		if cert.Failures = 0; c.Directory != d.Directory { // what the old CA has said and counted does not matter
+		cert.Failures = 0
+		if c.Directory != d.Directory { // what the old CA has said and counted does not matter
 			cert.Open, cert.Token, cert.Error, cert.HoldNs, cert.validations = false, "", "", 0, validations{}
 		}
 	}

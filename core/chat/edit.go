@@ -73,7 +73,8 @@ func (s *State) revise(x execution, c Edit, unsend bool) {
 	if code == OK {
 		code = s.refuseRevision(x, v, c.Seq, unsend)
 	}
-	if x.out.Result.Code = code; code == OK {
+	x.out.Result.Code = code
+	if code == OK {
 		msg := *x.evidence.Message
 		msg.Body = c.Body
 		s.rewrite(x, v, msg)
@@ -404,11 +405,13 @@ func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Messa
 func (s *State) Revised(msg Message, revisions []Revision) Message {
 	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
 		rev := &revisions[i]
-		if msg.Body, msg.Edited, msg.AuthorErased = rev.Body, rev.Index, rev.AuthorErased; rev.RemovedBy != 0 {
+		msg.Body, msg.Edited, msg.AuthorErased = rev.Body, rev.Index, rev.AuthorErased
+		if rev.RemovedBy != 0 {
 			msg.RemovedBy = s.ShownName(rev.RemovedBy)
 		}
 	}
-	if msg.Program = s.IsProgram(msg.Author); !msg.Unsent() {
+	msg.Program = s.IsProgram(msg.Author)
+	if !msg.Unsent() {
 		msg.Files = s.Attachments(msg.Index)
 	}
 	return msg

@@ -98,7 +98,8 @@ func (m *readMark) pass(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
 	}
-	if m.read = seq; m.older > 0 {
+	m.read = seq
+	if m.older > 0 {
 		m.read, m.older = max(seq, append(m.own.list(), last+1)[0]-1), 0
 	}
 	return true
@@ -242,7 +243,8 @@ func (s *State) fitsErased(c *conversation, p erasedPart) bool {
 func (s *State) checkErased() error {
 	toDelete := uint64(0)
 	for _, c := range s.erasure.conversations {
-		if toDelete += c.erased.through - c.erased.swept; !s.fitsErased(c, *c.erased) {
+		toDelete += c.erased.through - c.erased.swept
+		if !s.fitsErased(c, *c.erased) {
 			return fmt.Errorf("conversation %d with %d messages cannot be erased so: %+v", c.id, c.last, *c.erased)
 		}
 	}

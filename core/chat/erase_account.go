@@ -39,7 +39,8 @@ func (c EraseUser) apply(s *State, x execution) {
 	case a.ended == 0:
 		s.removeAccount(x.at, a, x.out)
 	}
-	if x.out.Result.UID = a.uid; s.erasedAt(a.uid) == 0 {
+	x.out.Result.UID = a.uid
+	if s.erasedAt(a.uid) == 0 {
 		x.out.Name = a.name
 		s.eraseAccount(x.at, a, x.out)
 	}
@@ -115,7 +116,8 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 
 // pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how far the sweep is.
 func (s *State) pruned(a activity, author UID) activity {
-	if a.reactions = s.withoutErased(a.reactions); s.IsErased(author) {
+	a.reactions = s.withoutErased(a.reactions)
+	if s.IsErased(author) {
 		a.reactions, a.pinnedBy = nil, 0
 	}
 	return a

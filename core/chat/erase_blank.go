@@ -50,7 +50,8 @@ func (s *State) nextWalked(walked Piece, n uint64) Piece {
 			continue
 		}
 		p := Piece{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
-		if p.Done = (Cursor{c.id, p.To}); p.To == c.last { // what is said from now on needs nothing
+		p.Done = (Cursor{c.id, p.To})
+		if p.To == c.last { // what is said from now on needs nothing
 			p.Done = Cursor{Conversation: c.id + 1}
 		}
 		return p
@@ -180,7 +181,8 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 			}
 			activities = activities[1:]
 		}
-		if b.Message, b.Message.Body = msg, ""; b.Text || b.Activity != "" {
+		b.Message, b.Message.Body = msg, ""
+		if b.Text || b.Activity != "" {
 			c.Messages, size = append(c.Messages, b), size+len(b.Activity)
 		}
 	}

@@ -114,7 +114,8 @@ func (c DeleteErased) apply(s *State, x execution) {
 		if int(k.Table) >= len(sweptTables) {
 			continue
 		}
-		if s.deleteRow(sweptTables[k.Table], k.Key, x.out); sweptTables[k.Table] == messageTable {
+		s.deleteRow(sweptTables[k.Table], k.Key, x.out)
+		if sweptTables[k.Table] == messageTable {
 			s.removeFilesOf(k.Key[0]>>placeBits, x.out)
 		}
 	}
@@ -151,7 +152,8 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 	}
 	for i := range messages {
 		msg := &messages[i]
-		if d.add(msg.Index, messageTable, rowKey{msg.id()}); msg.Placement != InConversation {
+		d.add(msg.Index, messageTable, rowKey{msg.id()})
+		if msg.Placement != InConversation {
 			d.addRow(msg.Index, replyRow(msg, 0))
 		}
 	}
@@ -203,7 +205,8 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 // addReferred adds a reference, and the rows that it leads to.
 func (c *DeleteErased) addReferred(r row.Row) error {
 	entry, message := uint64(r.Values[1].Int), uint64(r.Values[2].Int)
-	if c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r))); entry != message {
+	c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r)))
+	if entry != message {
 		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{entry}))
 	}
 	accounts := reader{rest: []byte(r.Values[3].Str)}

@@ -151,9 +151,11 @@ func (s *State) ReadMessages(id ConversationID, from, to uint64, fetch func([]ro
 			return nil, fmt.Errorf("message %d of conversation %d is not in its place", from+uint64(i), id)
 		}
 		e := &list[i]
-		if e.Message = s.Revised(msg, revisions); len(activities) > 0 && activities[0].Message == msg.Index {
+		e.Message = s.Revised(msg, revisions)
+		if len(activities) > 0 && activities[0].Message == msg.Index {
 			a := s.pruned(activities[0].activity, msg.Author)
-			if e.Replies, activities = a.replies, activities[1:]; !e.Unsent() {
+			e.Replies, activities = a.replies, activities[1:]
+			if !e.Unsent() {
 				e.Reactions, e.PinnedBy = importedReactions(a.reactions), a.pinnedBy
 			}
 		}

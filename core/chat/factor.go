@@ -151,7 +151,8 @@ func (AddFactor) apply(s *State, x execution) {
 		s.endGrants(a) // or whoever has the replaced ones could replace these in turn
 		s.endOtherProofs(x.device)
 	}
-	if s.spendProof(x, a); in.way == ByPassword { // or the next step would ask for a code, and this one's is used
+	s.spendProof(x, a)
+	if in.way == ByPassword { // or the next step would ask for a code, and this one's is used
 		in.way = ByNewFactor
 		s.signIns.put(s, in)
 	}
@@ -328,7 +329,8 @@ func (s *State) HasPasskeys() bool { return len(s.passkeyOwners) > 0 }
 
 // describe adds what administrators see of an account's factors.
 func (f factors) describe(shown *Account) {
-	if shown.App, shown.Passkeys = f.app.id != 0, len(f.passkeys); shown.Passkeys > 0 {
+	shown.App, shown.Passkeys = f.app.id != 0, len(f.passkeys)
+	if shown.Passkeys > 0 {
 		shown.PasskeyHost = f.passkeys[shown.Passkeys-1].Host
 	}
 }

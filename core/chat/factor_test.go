@@ -28,7 +28,8 @@ func (w *world) newPasskey(credential string) *Proof {
 // codeOf is ada's code of a step. That of step 0 is wrong.
 func (w *world) codeOf(step uint64) *Proof {
 	p := &Proof{Way: ByCode, Counter: step}
-	if _, p.Version = w.s.AppSeed(w.uid("ada")); step == 0 {
+	_, p.Version = w.s.AppSeed(w.uid("ada"))
+	if step == 0 {
 		p.Refusal = BadCode
 	}
 	return p

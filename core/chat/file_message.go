@@ -79,11 +79,13 @@ func (s *State) ready(a *account, id FileID) *file {
 // sendFiles is a Send that names files.
 func (s *State) sendFiles(x execution, c Send) {
 	list, code := s.filesOfSend(x.caller(), &c)
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
 	c.Files = ""
-	if c.apply(s, x); x.out.Result.Code == OK {
+	c.apply(s, x)
+	if x.out.Result.Code == OK {
 		s.attachFiles(list, x.out.Message, x.out)
 	}
 }

@@ -27,7 +27,8 @@ func (w *world) reservation(owner, name string, size int64) ReserveFile {
 // upload reserves and stores a file, which then waits for an hour.
 func (w *world) upload(owner, name string, size int64) FileID {
 	w.t.Helper()
-	if w.internal(w.reservation(owner, name, size)); w.out.Result.Code != OK {
+	w.internal(w.reservation(owner, name, size))
+	if w.out.Result.Code != OK {
 		w.t.Fatalf("reserve %q: got %s", name, w.out.Result.Code)
 	}
 	id := FileID(w.at.Index)

@@ -213,7 +213,8 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 		})
 	g.want("the error of a read", err, nil)
 	for _, m := range read {
-		if step.Late.Basis, step.Late.Amends = m.Basis, g.draw(2) == 0; step.Late.Amends {
+		step.Late.Basis, step.Late.Amends = m.Basis, g.draw(2) == 0
+		if step.Late.Amends {
 			step.Seq = m.Ordinal
 		} else {
 			step.Root, step.Placement = m.Ordinal, InThread

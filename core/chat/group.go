@@ -73,7 +73,8 @@ func (s *State) groupView(a *account, names string) (view, Code) {
 
 func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 	people, r, code := s.groupOf(from, c.To)
-	if out.Result.Code = code; code != OK {
+	out.Result.Code = code
+	if code != OK {
 		return
 	}
 	if r == nil {

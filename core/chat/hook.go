@@ -52,7 +52,8 @@ func (c CreateHook) apply(s *State, x execution) {
 	p.room, p.maker, p.date = r.thread.id, caller.uid, x.at.Date
 	s.setToken(p, c.Hash)
 	s.post(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
-	if x.out.Result.UID = p.account.uid; !r.ownedBy(caller) {
+	x.out.Result.UID = p.account.uid
+	if !r.ownedBy(caller) {
 		x.out.Name = c.Name + " of " + r.name
 	}
 }
@@ -168,7 +169,8 @@ func (c TakeHook) apply(s *State, x execution) {
 	case p.maker != caller.uid && s.hasAllHooks(caller):
 		x.out.Result = tooManyHooks("own-hooks", maxOwnHooks)
 	default:
-		if s.setMaker(p, caller.uid); renews {
+		s.setMaker(p, caller.uid)
+		if renews {
 			s.setToken(p, c.Hash)
 		}
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}

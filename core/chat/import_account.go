@@ -63,7 +63,8 @@ func (c ImportAccount) apply(s *State, x execution) {
 	if x.out.Result = s.refuseAccount(c, p); x.out.Result.Code != OK {
 		return
 	}
-	if x.out.Result.UID = c.Existing; c.Existing == 0 {
+	x.out.Result.UID = c.Existing
+	if c.Existing == 0 {
 		x.out.Result.UID = s.importAccount(x.at, strings.Clone(c.Name), c.Role, p).uid
 	} else {
 		x.out.Name = s.byUID(c.Existing).name

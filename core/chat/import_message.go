@@ -115,7 +115,8 @@ func (ImportMessage) decode(r *reader) Command {
 		Reactions: importedReactions(r.reactions()), PinnedBy: UID(r.number()), Files: FileIDs(r.text()),
 	}
 	if r.later(1) != 0 {
-		if c.Note, c.Time, c.Late = r.text(), unzigzag(r.number()), r.lateImport(); !c.hasLaterFields() {
+		c.Note, c.Time, c.Late = r.text(), unzigzag(r.number()), r.lateImport()
+		if !c.hasLaterFields() {
 			r.fail(errCanonical)
 		}
 	}

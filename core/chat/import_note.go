@@ -104,7 +104,8 @@ var messageNoteTable = &row.Table{
 var messageNoteState = &table{
 	Table: messageNoteTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		if m.keepStanding(rows, 2); len(rows) > 0 {
+		m.keepStanding(rows, 2)
+		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}
 	},

@@ -155,7 +155,8 @@ func (r *importReader) present(s *State) {
 		for j := range m.Reactions {
 			m.Reactions[j].By = slices.DeleteFunc(m.Reactions[j].By, s.IsErased)
 		}
-		if m.Basis.Unsent = m.Body == ""; m.Basis.Revised {
+		m.Basis.Unsent = m.Body == ""
+		if m.Basis.Revised {
 			m.Body = ""
 		}
 	}

@@ -13,7 +13,8 @@ func (w *world) operated(cmd Command, want Code) Result {
 	if OperatorMay(cmd) {
 		cmd = ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd}
 	}
-	if w.internal(cmd); w.out.Result.Code != want {
+	w.internal(cmd)
+	if w.out.Result.Code != want {
 		w.t.Fatalf("%+v: got %q, want %q", cmd, w.out.Result.Code, want)
 	}
 	return w.out.Result
@@ -25,7 +26,8 @@ func (w *world) importing(begin BeginImport, messages ...ImportMessage) Conversa
 	id := w.operated(begin, OK).Conversation
 	for i, msg := range messages {
 		msg.Conversation, msg.Seq = id, uint64(i+1)
-		if w.operated(msg, OK); len(w.out.Events) > 0 {
+		w.operated(msg, OK)
+		if len(w.out.Events) > 0 {
 			w.t.Fatalf("message %d has made the events %v", i+1, w.out.Events)
 		}
 	}
@@ -143,7 +145,8 @@ func TestImportGivesWayToWhatIsThere(t *testing.T) {
 		for _, want := range []Code{OK, NameTaken} {
 			c.begin.Source, c.begin.Name = fmt.Sprint(i, want), "#hidden"
 			c.finish.Conversation = w.importing(c.begin, hi)
-			if w.operated(c.finish, want); want == OK {
+			w.operated(c.finish, want)
+			if want == OK {
 				equal(t, "the next message to "+c.name, w.send("ada", c.name, "new").Seq, 2)
 				equal(t, "unread", w.summary("bob", Where{ID: c.finish.Conversation}).Unread, 1)
 			}
@@ -215,7 +218,8 @@ func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 		{ImportMessage{Author: ada, Body: WithFiles("", "a"), Files: FileIDsOf(3)}, NoSuchFile},
 	} {
 		c.msg.Conversation, c.msg.Seq = id, 2
-		if w.operated(c.msg, c.want); len(w.out.Effects) > 0 || w.s.Hash() != before {
+		w.operated(c.msg, c.want)
+		if len(w.out.Effects) > 0 || w.s.Hash() != before {
 			t.Errorf("%s has changed something", c.want)
 		}
 	}

@@ -86,7 +86,8 @@ func (s *State) holdActivity(msg *Message, activity string) {
 		c.threads = insert(c.threads, t, msg.Seq, compareOpenThread)
 	}
 	t.activity = activity
-	if s.touchOpenThread(t); c.done && len(c.threads) > maxOpenThreads {
+	s.touchOpenThread(t)
+	if c.done && len(c.threads) > maxOpenThreads {
 		s.endUpdate()
 	}
 }
@@ -129,7 +130,8 @@ type ImportBasis struct {
 }
 
 func (l *LateImport) appendTo(b []byte) []byte {
-	if b = appendNumber(b, l.Update); l.Update == 0 {
+	b = appendNumber(b, l.Update)
+	if l.Update == 0 {
 		return b
 	}
 	b = appendFlag(appendImportedReactions(appendFlag(appendNumber(b, l.Step), l.Amends), l.Withdrawn), l.Unpins)
@@ -203,7 +205,8 @@ func (s *State) lateSubject(to *imported, seq uint64, basis *ImportBasis) *subje
 	v := view{viewer: &account{}, thread: s.threadOf(to.id)}
 	ev := Evidence{Message: &basis.Message, Activity: basis.Activity}
 	if held := lookup(to.threads, seq, compareOpenThread); held != nil {
-		if ev.Activity = held.activity; !ev.isOf(v.thread, seq) {
+		ev.Activity = held.activity
+		if !ev.isOf(v.thread, seq) {
 			ev.Message = &held.root
 		}
 	}
@@ -231,12 +234,15 @@ func (s *State) addLate(x execution, to *imported, c ImportMessage) Code {
 	s.countLate(to, msg)
 	s.dropReadAlerts(c.Author, to.id) // writing much moves the mark
 	s.completeImported(x, v, &c, files, attached)
-	if s.releaseActivity(to, msg.Seq); c.OpensThread {
+	s.releaseActivity(to, msg.Seq)
+	if c.OpensThread {
 		s.holdActivity(msg, bytesOf(x.out.Activity))
 	}
-	if x.out.Activity = nil; c.Root != 0 {
+	x.out.Activity = nil
+	if c.Root != 0 {
 		s.followLate(root, msg, !to.done)
-		if s.keepReply(x, root, msg); c.EndsThread {
+		s.keepReply(x, root, msg)
+		if c.EndsThread {
 			s.releaseActivity(to, msg.ReplyTo)
 		}
 	}
@@ -250,7 +256,8 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 		if m.read == t.last-1 || m.unread(t.last-1) == 0 {
 			m.read, m.older = t.last, 0
 		}
-		if s.touchMark(a, t.id); a == v.viewer {
+		s.touchMark(a, t.id)
+		if a == v.viewer {
 			m.wrote(t.last)
 		}
 	}
@@ -269,7 +276,8 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 		if t.sideOf(a) != i {
 			continue
 		}
-		if note(a, &t.marks[i]); t.sides[i].delivered == t.last-1 {
+		note(a, &t.marks[i])
+		if t.sides[i].delivered == t.last-1 {
 			t.sides[i].delivered = t.last
 		}
 	}
@@ -310,7 +318,8 @@ func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 		return code
 	}
 	msg := basis.Message
-	if msg.Body = c.Body; c.Body != "" {
+	msg.Body = c.Body
+	if c.Body != "" {
 		s.rewriteQuietly(x, sub.thread, &msg)
 		basis.Written = x.at.Index
 	}
@@ -320,7 +329,8 @@ func (s *State) amend(x execution, to *imported, c ImportMessage) Code {
 	s.attachFiles(files, &msg, x.out)
 	sub.amend(&added, &c.Late)
 	s.keepActivity(x, sub)
-	if keepMessageNote(&msg, basis.Written, c.Note, x.out); !c.OpensThread {
+	keepMessageNote(&msg, basis.Written, c.Note, x.out)
+	if !c.OpensThread {
 		s.releaseActivity(to, msg.Seq)
 	}
 	return OK
@@ -343,7 +353,8 @@ func (a *activity) amend(added *activity, step *LateImport) {
 			}
 		}
 	}
-	if a.pinnedBy = cmp.Or(a.pinnedBy, added.pinnedBy); step.Unpins {
+	a.pinnedBy = cmp.Or(a.pinnedBy, added.pinnedBy)
+	if step.Unpins {
 		a.pinnedBy = 0
 	}
 }

@@ -78,7 +78,8 @@ func ListedFor(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {
 		return Listed(r)
 	}
-	if place = uint64(r.Values[1].Int); numberSet(r.Values[2].Str).has(uint64(uid)) {
+	place = uint64(r.Values[1].Int)
+	if numberSet(r.Values[2].Str).has(uint64(uid)) {
 		message = place
 	}
 	return place, message
@@ -91,7 +92,8 @@ var sharedMentionTable = &row.Table{
 var sharedMentionState = &table{
 	Table: sharedMentionTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		if m.keepStanding(rows, 1); len(rows) > 0 {
+		m.keepStanding(rows, 1)
+		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}
 	},

@@ -226,7 +226,8 @@ func (c SetNotifyLevel) apply(s *State, x execution) {
 	if code == OK && !c.Level.Known() {
 		code = BadNotifySetting
 	}
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
 	x.out.Result.Conversation = v.thread.id

@@ -40,7 +40,8 @@ func (c Offboard) apply(s *State, x execution) {
 	if x.out.Result.Code = s.refuseOffboard(x.by(), a, to, c); x.out.Result.Code != OK {
 		return
 	}
-	if x.out.Result.UID = a.uid; a.ended == 0 {
+	x.out.Result.UID = a.uid
+	if a.ended == 0 {
 		s.setAdmin(a, false)
 		Suspend{a.name}.apply(s, x)
 	}

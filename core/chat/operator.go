@@ -23,7 +23,8 @@ func (c ByOperator) info() Info {
 }
 
 func (c ByOperator) appendTo(b []byte) []byte {
-	if b = appendNumber(b, c.Seq); c.Date != 0 {
+	b = appendNumber(b, c.Seq)
+	if c.Date != 0 {
 		b = appendNumber(append(b, 0), zigzag(c.Date)) // no command has the kind 0
 	}
 	return AppendCommand(b, c.Command)
@@ -33,7 +34,8 @@ func (ByOperator) decode(r *reader) Command {
 	c := ByOperator{Seq: r.number()}
 	kind := r.byte()
 	if kind == 0 {
-		if c.Date, kind = unzigzag(r.number()), r.byte(); c.Date == 0 {
+		c.Date, kind = unzigzag(r.number()), r.byte()
+		if c.Date == 0 {
 			r.fail(errCanonical)
 		}
 	}

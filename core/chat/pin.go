@@ -22,7 +22,8 @@ func (Pin) decode(r *reader) Command { return Pin{In: r.where(), Seq: r.number()
 
 func (c Pin) apply(s *State, x execution) {
 	sub, code := s.publicSubject(x, c.In, c.Seq)
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
 	if c.Remove {

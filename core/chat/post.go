@@ -53,7 +53,8 @@ func (c Post) info() Info {
 
 func (c Post) appendTo(b []byte) []byte {
 	b = appendText(appendText(append(append(b, c.Hash[:]...), c.Key[:]...), c.To), c.Body)
-	if b = appendNumber(appendNumber(b, zigzag(c.Date)), c.Since); c.Command == "" && c.Evidence == "" {
+	b = appendNumber(appendNumber(b, zigzag(c.Date)), c.Since)
+	if c.Command == "" && c.Evidence == "" {
 		return b
 	}
 	return appendText(appendText(appendLater(b, 1), c.Command), c.Evidence)

@@ -75,7 +75,8 @@ func (s *State) addProgram(p *program) {
 		s.programs.byHash = map[InviteHash]*program{}
 	}
 	p.account.program = true
-	if s.programs.all = append(s.programs.all, p); p.hasToken() {
+	s.programs.all = append(s.programs.all, p)
+	if p.hasToken() {
 		s.programs.byHash[p.hash] = p
 	}
 }
@@ -99,7 +100,8 @@ func (s *State) isFreeToken(hash InviteHash) bool {
 // setToken gives a program another token, or with a zero hash none.
 func (s *State) setToken(p *program, hash InviteHash) {
 	delete(s.programs.byHash, p.hash)
-	if p.hash = hash; p.hasToken() {
+	p.hash = hash
+	if p.hasToken() {
 		s.programs.byHash[hash] = p
 	}
 	s.touchProgram(p)
@@ -143,7 +145,8 @@ func (s *State) loadProgram(v []row.Value) error {
 		account: s.byUID(UID(v[0].Int)), room: ConversationID(v[1].Int), maker: UID(v[2].Int),
 		date: v[3].Int, lastDate: v[4].Int, forgotten: uint64(v[5].Int),
 	}
-	if copy(p.hash[:], v[6].Str); p.account == nil || len(v[6].Str) != len(p.hash) || p.hasToken() && !s.mayHaveToken(p) {
+	copy(p.hash[:], v[6].Str)
+	if p.account == nil || len(v[6].Str) != len(p.hash) || p.hasToken() && !s.mayHaveToken(p) {
 		return fmt.Errorf("no account %d, or it cannot have this token", v[0].Int)
 	}
 	s.addProgram(p)

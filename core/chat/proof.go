@@ -132,7 +132,8 @@ func (Prove) apply(s *State, x execution) {
 		return
 	}
 	in, hasAge := s.signInOf(x.device)
-	if in.origin = s.originOf(x, a); !hasAge || s.refuseWay(a, way) == OK {
+	in.origin = s.originOf(x, a)
+	if !hasAge || s.refuseWay(a, way) == OK {
 		in.since = x.at.Time
 	}
 	s.signIns.put(s, in)

@@ -176,7 +176,8 @@ func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} 
 func (c SetProvider) apply(s *State, x execution) {
 	was, next := s.provider, c.Provider
 	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
-	if next.Version = was.Version; sameClient { // or a drill that changes a rule would begin to spend the live cluster's tokens
+	next.Version = was.Version
+	if sameClient { // or a drill that changes a rule would begin to spend the live cluster's tokens
 		next.Epoch = was.Epoch
 	}
 	switch {
@@ -191,7 +192,8 @@ func (c SetProvider) apply(s *State, x execution) {
 	}
 	if !sameClient {
 		for _, l := range s.links {
-			if s.dropToken(l.account); l.issuer == next.Issuer {
+			s.dropToken(l.account)
+			if l.issuer == next.Issuer {
 				s.restartAges(x.at, s.byUID(l.account))
 			}
 		}
@@ -199,7 +201,8 @@ func (c SetProvider) apply(s *State, x execution) {
 	if next.Issuer != was.Issuer && s.settings.RequireProvider {
 		s.set(x.at, Set{requireProviderName, "optional"}, x.out)
 	}
-	if next.Version = x.at.Index; !next.isOn() {
+	next.Version = x.at.Index
+	if !next.isOn() {
 		next = Provider{}
 	}
 	s.provider = (&reader{rest: next.appendTo(nil)}).provider() // a copy that shares no memory with the entry
@@ -267,7 +270,8 @@ func (r *reader) provider() Provider {
 
 func (c *Claims) appendTo(b []byte) []byte {
 	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
-	if b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted); c.OldSession {
+	b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted)
+	if c.OldSession {
 		b[len(b)-1] |= 2 // the two flags share a byte
 	}
 	b = appendText(appendText(b, c.Username), c.DisplayName)

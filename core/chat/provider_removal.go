@@ -63,7 +63,8 @@ func (c Refreshed) apply(s *State, x execution) {
 	if c.Version != s.provider.Version { // the claims were gathered for other rules, but the old token is spent all the same
 		c.Claims.Subject = ""
 	}
-	switch x.at.Date = cmp.Or(c.Date, x.at.Date); {
+	x.at.Date = cmp.Or(c.Date, x.at.Date)
+	switch {
 	case c.Revoked:
 		s.removeByProvider(x, l, "was removed there, or the session there has ended")
 	case c.Claims.Subject != "" && s.refuseIdentity(s.byUID(l.account), c.Claims) != OK:

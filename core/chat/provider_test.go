@@ -271,7 +271,8 @@ func TestSessionLimits(t *testing.T) {
 	} {
 		w := atNewest(t, multi)
 		w.operated(CreateBot{"bot", botHash}, OK)
-		if w.login(dev("bot"), "bot"); c.claims.Subject == "" {
+		w.login(dev("bot"), "bot")
+		if c.claims.Subject == "" {
 			w.signup("ada")
 			equal(t, "rows while nothing is on", len(w.s.signIns), 0)
 		} else {

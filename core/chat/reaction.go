@@ -36,7 +36,8 @@ func (c React) apply(s *State, x execution) {
 	if code == OK && !validEmoji(c.Emoji) && sub.findReaction(c.Emoji) < 0 { // an import brings custom ones
 		code = BadEmoji
 	}
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
 	if c.Remove {

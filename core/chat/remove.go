@@ -29,11 +29,13 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	if code == OK {
 		code = s.refuseEvidence(x, v.thread, c.Seq)
 	}
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
 	msg := *x.evidence.Message
-	if msg.RemovedBy = caller.name; v.room == nil { // the partners hear of it as if the author had taken it back
+	msg.RemovedBy = caller.name
+	if v.room == nil { // the partners hear of it as if the author had taken it back
 		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
 	}
 	s.rewrite(x, v, msg)

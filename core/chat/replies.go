@@ -106,10 +106,12 @@ func (s *State) sendReply(x execution, c *Send) {
 	if refusal.Code == OK && root.thread.last >= maxReplySeq {
 		refusal.Code = TooLarge
 	}
-	if x.out.Result = refusal; refusal.Code != OK {
+	x.out.Result = refusal
+	if refusal.Code != OK {
 		return
 	}
-	if s.send(x.at, x.device, c, x.out); x.out.Result.Code == OK {
+	s.send(x.at, x.device, c, x.out)
+	if x.out.Result.Code == OK {
 		s.updateFollowers(x, root, x.out.Message)
 		s.keepReply(x, root, x.out.Message)
 	}
@@ -205,7 +207,8 @@ func (Follow) decode(r *reader) Command {
 
 func (c Follow) apply(s *State, x execution) {
 	root, refusal := s.root(x, c.In, c.Seq)
-	if x.out.Result = refusal; refusal.Code != OK {
+	x.out.Result = refusal
+	if refusal.Code != OK {
 		return
 	}
 	uid := x.caller().uid
@@ -249,7 +252,8 @@ func (MarkThread) decode(r *reader) Command {
 
 func (c MarkThread) apply(s *State, x execution) {
 	root, refusal := s.root(x, c.In, c.Root)
-	if x.out.Result = refusal; refusal.Code != OK {
+	x.out.Result = refusal
+	if refusal.Code != OK {
 		return
 	}
 	x.out.Result.Conversation = root.thread.id

@@ -112,7 +112,8 @@ func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
 		} else {
 			seqs = append(seqs, seq)
 		}
-		if seq = passed.last + 1; w.Last {
+		seq = passed.last + 1
+		if w.Last {
 			seq = passed.first - 1
 		}
 	}

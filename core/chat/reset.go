@@ -196,7 +196,8 @@ func (l *resetLink) row() row.Row {
 // loadReset leaves roles and suspensions to checkResets: they are loaded after all tables.
 func (s *State) loadReset(v []row.Value) error {
 	l := &resetLink{account: UID(v[0].Int), by: UID(v[1].Int), expires: v[2].Int}
-	if copy(l.hash[:], v[3].Str); len(v[3].Str) != len(l.hash) || l.hash == (InviteHash{}) {
+	copy(l.hash[:], v[3].Str)
+	if len(v[3].Str) != len(l.hash) || l.hash == (InviteHash{}) {
 		return fmt.Errorf("the reset link of account %d has no hash", v[0].Int)
 	}
 	s.putReset(l)

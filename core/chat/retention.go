@@ -43,10 +43,12 @@ func (SetRetention) decode(r *reader) Command {
 
 func (c SetRetention) apply(s *State, x execution) {
 	r, code := s.retentionTarget(c)
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
-	if x.out.Result.Conversation = c.Room; s.putRetention(r, c.Seconds) {
+	x.out.Result.Conversation = c.Room
+	if s.putRetention(r, c.Seconds) {
 		x.out.Name, x.out.ErasedChanged, x.out.RetentionChanged = "the cluster", true, true
 		if r != nil {
 			x.out.Name = r.name
@@ -97,7 +99,8 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 	if *own == seconds {
 		return false
 	}
-	if *own = seconds; r != nil {
+	*own = seconds
+	if r != nil {
 		key[0] = uint64(r.thread.id)
 	}
 	s.touchRow(retentionTable, key)
@@ -235,7 +238,8 @@ func (s *State) loadRetention(v []row.Value) error {
 
 // retentions turns the cluster's retention off. A room's row that has exempted it may be lost, and nothing would tell.
 func (m *mender) retentions(rows []row.Row) {
-	if salvagedAtTeams((*State).loadRetention)(m, rows); m.s.putRetention(nil, 0) {
+	salvagedAtTeams((*State).loadRetention)(m, rows)
+	if m.s.putRetention(nil, 0) {
 		m.lose(Lost{What: LostRetention})
 	}
 }

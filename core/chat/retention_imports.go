@@ -40,7 +40,8 @@ func (c AgeImports) apply(s *State, x execution) {
 		x.out.Result.Code = BadRetention
 		return
 	}
-	if s.erasure.calendar = (calendar{}); c.DateMs != 0 {
+	s.erasure.calendar = (calendar{})
+	if c.DateMs != 0 {
 		s.erasure.calendar = calendar{c.DateMs, x.at.Time}
 	}
 	s.touchRow(calendarTable, rowKey{})

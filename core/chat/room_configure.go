@@ -64,7 +64,8 @@ func (c ConfigureRoom) apply(s *State, x execution) {
 	}
 	name, oldNames := r.name, len(r.oldNames)
 	notice, refusal := s.configure(x.at, r, c)
-	if x.out.Result = refusal; refusal.Code != OK {
+	x.out.Result = refusal
+	if refusal.Code != OK {
 		return
 	}
 	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}

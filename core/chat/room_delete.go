@@ -34,10 +34,12 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code == OK && fold(c.Name) != r.key {
 		code = NotConfirmed
 	}
-	if x.out.Result.Code = code; code != OK {
+	x.out.Result.Code = code
+	if code != OK {
 		return
 	}
-	if x.out.Result.Conversation = c.Room; !r.isDeleted() {
+	x.out.Result.Conversation = c.Room
+	if !r.isDeleted() {
 		x.out.Name, x.out.Result.Discarded = r.name, r.thread.kept()
 		s.rememberDeleted(x.at, r)
 		s.deleteRoom(x.at, r, x.out)

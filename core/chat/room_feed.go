@@ -83,7 +83,8 @@ func (m *membership) deferFrom(seq uint64) {
 	if m.deferred != 0 {
 		m.account.roomsDeferred--
 	}
-	if m.deferred = seq; seq != 0 {
+	m.deferred = seq
+	if seq != 0 {
 		m.account.roomsDeferred++
 	}
 }

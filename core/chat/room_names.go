@@ -61,7 +61,8 @@ func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal R
 		return "", Result{Code: TooManyNames, Label: fmt.Sprintf("old-names=%d", MaxOldNames)}
 	}
 	notice = renamedNotice + r.name + " to " + name
-	if s.freeOldName(r, key); key != r.key {
+	s.freeOldName(r, key)
+	if key != r.key {
 		s.touchOldName(s.addOldName(r, at.Index, r.name))
 	}
 	s.rooms.live = without(s.rooms.live, r.key, compareRoomKey)

@@ -133,7 +133,8 @@ func (s *State) checkRooms() error {
 		for _, m := range a.rooms {
 			deferred += int(bit(m.deferred != 0))
 		}
-		if ofAccounts += len(a.rooms); deferred != int(a.roomsDeferred) {
+		ofAccounts += len(a.rooms)
+		if deferred != int(a.roomsDeferred) {
 			return fmt.Errorf("account %d has %d rooms deferred, counted were %d", a.uid, deferred, a.roomsDeferred)
 		}
 	}

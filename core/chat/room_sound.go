@@ -12,7 +12,8 @@ import (
 func (m *mender) learnRoom(stored row.Row) {
 	r := roomOf(stored.Values)
 	t := m.thread(r.thread.id)
-	if t.isRoom = true; r.check() != nil {
+	t.isRoom = true
+	if r.check() != nil {
 		return
 	}
 	t.room = r

@@ -173,7 +173,8 @@ func TestUnreadCounts(t *testing.T) {
 		var own []uint64 // behind the mark
 		for last := uint64(1); last <= 400; last++ {
 			who := draw(2)
-			if w.send(people[who], to[who], "x"); who == 0 {
+			w.send(people[who], to[who], "x")
+			if who == 0 {
 				own = append(own, last)
 			}
 			if len(own) == 33 {

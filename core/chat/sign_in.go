@@ -35,7 +35,8 @@ func (c SignIn) apply(s *State, x execution) {
 	if refusal.Code == OK {
 		refusal = s.refuseSignIn(x, c, who)
 	}
-	if x.out.Result = refusal; refusal.Code != OK {
+	x.out.Result = refusal
+	if refusal.Code != OK {
 		return
 	}
 	a := who.account
@@ -43,7 +44,8 @@ func (c SignIn) apply(s *State, x execution) {
 		a = s.admit(x, c, who)
 	}
 	s.enter(x, a, c.Label)
-	if x.out.Result.Label, x.out.Result.Sent = a.name, who.account == nil; x.evidence.proof().Way == ByRescue {
+	x.out.Result.Label, x.out.Result.Sent = a.name, who.account == nil
+	if x.evidence.proof().Way == ByRescue {
 		s.rescued(x, a)
 	}
 }
@@ -151,7 +153,8 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 	if a != nil {
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, byProvider, x.out)
-		if x.out.Name = "claimed the account with company sign-in"; who.invited {
+		x.out.Name = "claimed the account with company sign-in"
+		if who.invited {
 			s.countInvite(s.findInvite(x.evidence.Invite))
 		}
 	} else {

@@ -72,7 +72,8 @@ func (s *State) limitsAges() bool {
 
 // beginAges follows a change of the limits. The devices whose age is not known count it from now.
 func (s *State) beginAges(at Stamp) {
-	if s.idleFrom = 0; !s.limitsAges() {
+	s.idleFrom = 0
+	if !s.limitsAges() {
 		return
 	}
 	for _, a := range s.accounts {

@@ -388,7 +388,8 @@ func (m *mender) devices(rows []row.Row) {
 	for _, a := range s.byKey {
 		for _, d := range slices.Clone(a.devices) {
 			a.epoch = max(a.epoch, d.epoch)
-			if d.cursor = min(d.cursor, a.cursor); s.settings.MultiLogin {
+			d.cursor = min(d.cursor, a.cursor)
+			if s.settings.MultiLogin {
 				d.cursor = max(d.cursor, a.floor)
 			}
 		}
@@ -496,7 +497,8 @@ func (m *mender) fill(c *conversation, t *remainder) {
 			places = nil
 		}
 	}
-	if c.places = places; end == (Chain{}) {
+	c.places = places
+	if end == (Chain{}) {
 		c.chain = before.Chain
 	}
 }
@@ -517,7 +519,8 @@ func (m *mender) free(index uint64) uint64 {
 
 // again makes up a message, of what the log has of it, or of nothing. Who wrote it the chain can tell.
 func (m *mender) again(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
-	if m.remade = true; msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
+	m.remade = true
+	if msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
@@ -570,7 +573,8 @@ func (m *mender) keepStanding(rows []row.Row, column int) {
 
 // keepAtTeams keeps rows of a cold table of level Teams. Each proves that level.
 func (m *mender) keepAtTeams(rows []row.Row) {
-	if m.cold = append(m.cold, rows...); len(rows) > 0 {
+	m.cold = append(m.cold, rows...)
+	if len(rows) > 0 {
 		m.s.level = max(m.s.level, Teams)
 	}
 }

@@ -143,7 +143,8 @@ func stands(t rapid.TB, rows []row.Row) store {
 		if _, twice := st[storeKey(r)]; twice {
 			t.Fatalf("%s is there twice", storeKey(r))
 		}
-		if st[storeKey(r)] = r; r.Table == messageTable {
+		st[storeKey(r)] = r
+		if r.Table == messageTable {
 			messages[uint64(r.Values[0].Int)>>placeBits] = r
 		}
 	}

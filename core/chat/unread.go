@@ -148,7 +148,8 @@ func (c MarkRead) apply(s *State, x execution) {
 
 func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Outcome) {
 	v, code := s.memberView(a, c.In)
-	if out.Result.Code = code; code != OK {
+	out.Result.Code = code
+	if code != OK {
 		return
 	}
 	var m *readMark

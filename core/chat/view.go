@@ -173,7 +173,8 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 	for len(direct)+len(rooms) > 0 {
 		v := view{viewer: a}
 		if len(direct) == 0 || len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id {
-			if v, rooms = rooms[0].room.view(a), rooms[1:]; !groups && v.room.isGroup() {
+			v, rooms = rooms[0].room.view(a), rooms[1:]
+			if !groups && v.room.isGroup() {
 				continue
 			}
 		} else if v.thread, direct = direct[0], direct[1:]; a.blocks(v.thread.partner(a)) {

@@ -121,7 +121,8 @@ func TestWarningWatch(t *testing.T) {
 					l.Silent = []string{"n3"}
 				}
 				for _, warn := range watch.Look(l) {
-					if l.Told = nil; warn.Text == "" {
+					l.Told = nil
+					if warn.Text == "" {
 						got += fmt.Sprint(l.Now, " ends; ")
 					} else {
 						l.Told, got = []string{warn.Topic}, got+fmt.Sprint(l.Now, " begins; ")

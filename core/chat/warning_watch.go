@@ -86,7 +86,8 @@ func (w *WarningWatch) followOutage(l WarningLook) []Warn {
 		w.outage += l.Now - w.looked
 		return nil
 	}
-	if w.outage = 0; lasted < max(w.After, shortestOutage) || l.LeaderFor > lasted/2 {
+	w.outage = 0
+	if lasted < max(w.After, shortestOutage) || l.LeaderFor > lasted/2 {
 		return nil
 	}
 	return []Warn{{Topic: "cluster outage", Text: "the cluster had no majority for " + lasted.Round(time.Second).String() +

@@ -114,7 +114,8 @@ func (m *Machine) Answers(id ID) bool {
 // towards is the configuration that follows c on the way to another.
 func (c *Members) towards(to *Members) *Members {
 	next := to.Clone()
-	if next.Old = nil; slices.Equal(c.Voters, to.Voters) {
+	next.Old = nil
+	if slices.Equal(c.Voters, to.Voters) {
 		return next
 	}
 	next.Old = c.Voters

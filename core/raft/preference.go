@@ -22,7 +22,8 @@ const (
 
 // heard notes who leads. If that is a lower voter, handing over works.
 func (p *preference) heard(leader, self ID) {
-	if p.last = leader; leader < self {
+	p.last = leader
+	if leader < self {
 		p.again = 0
 	}
 }
@@ -30,7 +31,8 @@ func (p *preference) heard(leader, self ID) {
 // beginPreference is for a candidate that has won. One that was chosen by its predecessor stays.
 func (m *Machine) beginPreference() {
 	p := &m.preference
-	if p.until = 0; !m.cfg.Prefer || m.election.transfer || m.now < p.again {
+	p.until = 0
+	if !m.cfg.Prefer || m.election.transfer || m.now < p.again {
 		return
 	}
 	p.until = m.now + preferWithin*m.cfg.Base

@@ -72,7 +72,8 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
 	msg = m.chat.Revised(msg, f.edits)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int { return cmp.Compare(a.Message, index) }); found {
-		if msg.Activity = m.chat.Activity(uid, &f.activities[i]); msg.Unsent() {
+		msg.Activity = m.chat.Activity(uid, &f.activities[i])
+		if msg.Unsent() {
 			msg.Activity.Reactions, msg.Activity.PinnedBy = nil, ""
 		}
 	}

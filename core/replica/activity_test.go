@@ -31,7 +31,8 @@ func inTeam(t *testing.T, names ...string) (*alone, []*person) {
 func (a *alone) settle() {
 	a.t.Helper()
 	for range 10 {
-		if a.wait(time.Second); a.m.Status().Durable == a.m.Status().Applied {
+		a.wait(time.Second)
+		if a.m.Status().Durable == a.m.Status().Applied {
 			return
 		}
 	}
@@ -177,7 +178,8 @@ func TestReactionCountsOnce(t *testing.T) {
 			next := i * 7 % len(late)
 			in := late[next]
 			late = slices.Delete(late, next, next+1)
-			if a.step(in); i%10 == 0 {
+			a.step(in)
+			if i%10 == 0 {
 				a.settle()
 			}
 		}

@@ -116,7 +116,8 @@ func (rs *relays) isOwn(post *chat.Post) bool {
 // entryOf returns the entry for a post that has its evidence.
 func (*relays) entryOf(m *Machine, w *waiting) []byte {
 	post := *w.post
-	if post.Evidence = ""; w.evidence != (chat.Evidence{}) {
+	post.Evidence = ""
+	if w.evidence != (chat.Evidence{}) {
 		post.Evidence = string(chat.AppendEvidence(nil, w.evidence))
 	}
 	e := entry{level: m.chat.Level(), date: m.date, command: chat.EncodeCommand(post)}

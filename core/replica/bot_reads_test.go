@@ -56,7 +56,8 @@ func TestTokenReadsLikeADevice(t *testing.T) {
 		a.settle()
 		for _, q := range reads {
 			byDevice, byToken := a.ask(bot, q), a.askByToken(hookHash, q)
-			if byToken.ID = byDevice.ID; !reflect.DeepEqual(byToken, byDevice) {
+			byToken.ID = byDevice.ID
+			if !reflect.DeepEqual(byToken, byDevice) {
 				t.Errorf("%s, %#v:\n by token %+v\nby device %+v", c.as, q, byToken, byDevice)
 			}
 		}

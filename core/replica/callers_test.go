@@ -30,7 +30,8 @@ func TestReelectedLeaderTakesCommandsThatWereCut(t *testing.T) {
 
 	again, before := people.calls[9], c.applied
 	again.ID++
-	if c.step(people.leader, replica.Calls{List: []replica.Call{again}}); c.applied != before+1 {
+	c.step(people.leader, replica.Calls{List: []replica.Call{again}})
+	if c.applied != before+1 {
 		t.Errorf("the command is not carried out; answers: %+v", c.replies)
 	}
 }
@@ -46,7 +47,8 @@ func TestFirstContactThatLosesItsDeviceIDIsRefused(t *testing.T) {
 	a.wait(time.Second)
 	a.want(*a.answered(1, 1), session.Applied, "")
 	second := a.answered(2, 1)
-	if a.want(*second, session.NotApplied, string(session.NoSession)); second.Result != (chat.Result{}) {
+	a.want(*second, session.NotApplied, string(session.NoSession))
+	if second.Result != (chat.Result{}) {
 		t.Errorf("it is told %+v", second.Result)
 	}
 }

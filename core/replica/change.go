@@ -119,7 +119,8 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	if len(to.Servers) == raft.MaxServers {
 		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove NAME takes one out", raft.MaxServers)
 	}
-	if s.ID, s.InsteadOf = to.Next, t.InsteadOf; !from.Votes(s.InsteadOf) { // it takes over what that learner came for
+	s.ID, s.InsteadOf = to.Next, t.InsteadOf
+	if !from.Votes(s.InsteadOf) { // it takes over what that learner came for
 		s.InsteadOf = from.Server(s.InsteadOf).InsteadOf
 	}
 	to.Servers, to.Next = append(to.Servers, s), to.Next+1

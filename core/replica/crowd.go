@@ -128,7 +128,8 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	total, strangers, sums := 0, 0, map[group]int{}
 	all = slices.DeleteFunc(all, func(h Holder[T]) bool { return h.Bytes <= 0 })
 	for _, h := range all {
-		if total += h.Bytes; !h.Known {
+		total += h.Bytes
+		if !h.Known {
 			strangers += h.Bytes
 		}
 		sums[group{h.Origin, h.Known}] += h.Bytes

@@ -29,7 +29,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	}
 	f.withEdits, f.withRemovals = len(ranges) > 0, m.chat.Level() >= chat.Teams
 	for i := range len(ranges) {
-		if ranges = append(ranges, chat.EditedRange(ranges[i])); f.withRemovals {
+		ranges = append(ranges, chat.EditedRange(ranges[i]))
+		if f.withRemovals {
 			ranges = append(ranges, chat.RemovalRange(ranges[i]))
 		}
 	}

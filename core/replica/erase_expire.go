@@ -53,7 +53,8 @@ func (e *expirer) expire(m *Machine, out *Output) {
 
 func (e *expirer) beginSurvey(m *Machine, out *Output) {
 	shortest := time.Duration(m.chat.ShortestRetentionSec()) * time.Second
-	if e.lookAt = never; shortest == 0 {
+	e.lookAt = never
+	if shortest == 0 {
 		return
 	}
 	now := m.clusterNow(m.now)
@@ -196,7 +197,8 @@ func (p *probe) take(rows []row.Row, erases bool) error {
 	} else if p.young = p.seq; p.old.Through == 0 {
 		return nil
 	}
-	if p.seq, p.index = (p.old.Through+p.young+1)/2, 0; p.ByDate && erases {
+	p.seq, p.index = (p.old.Through+p.young+1)/2, 0
+	if p.ByDate && erases {
 		p.seq = p.old.Through + 1
 	}
 	return nil

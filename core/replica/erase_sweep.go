@@ -49,11 +49,13 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 		return
 	}
 	p := m.chat.NextPiece(w.walked, cmp.Or(w.size, firstPiece))
-	if w.piece, w.since = p, m.now; p.Conversation == 0 {
+	w.piece, w.since = p, m.now
+	if p.Conversation == 0 {
 		w.takeStep(m, chat.BlankErased{Walk: p.Walk}, out)
 		return
 	}
-	if w.places = m.chat.Places(p.Conversation, p.From, p.To); w.unplaced() >= p.From {
+	w.places = m.chat.Places(p.Conversation, p.From, p.To)
+	if w.unplaced() >= p.From {
 		w.read = m.startRead([]row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
 		return
 	}
@@ -88,7 +90,8 @@ func (w *sweeper) needs() need {
 
 // overtaken means that an earlier step was still under way. The next piece is read once that is stored.
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
-	if w.entry = step; step == 0 {
+	w.entry = step
+	if step == 0 {
 		w.rest(m.now)
 	}
 }

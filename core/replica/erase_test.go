@@ -366,7 +366,8 @@ func TestPurgeFollowsCompaction(t *testing.T) {
 	}
 	a.wait(10 * time.Minute)
 	a.store.Close()
-	if a.open(); !slices.Equal(a.purged, []raft.Index{erased, erased}) {
+	a.open()
+	if !slices.Equal(a.purged, []raft.Index{erased, erased}) {
 		t.Errorf("purged through %v, want %d once in each life", a.purged, erased)
 	}
 }

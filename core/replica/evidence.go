@@ -247,7 +247,8 @@ func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {
 		w.evidence.Named = chat.NamedIn(msg.Body)
 	}
 	w.evidence.Unsent, msg.Body = s.Level() >= chat.Teams && msg.Unsent(), ""
-	if w.evidence.Message = &msg; !w.lookup.activity {
+	w.evidence.Message = &msg
+	if !w.lookup.activity {
 		w.lookup = lookup{}
 	}
 }

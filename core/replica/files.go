@@ -186,7 +186,8 @@ func (fs *files) hear(m *Machine, in Input) {
 
 // suspect has a copy checked soon.
 func (fs *files) suspect(key chat.FileKey) {
-	if fs.lookAt = 0; !slices.Contains(fs.suspects, key) {
+	fs.lookAt = 0
+	if !slices.Contains(fs.suspects, key) {
 		fs.suspects = append(fs.suspects, key)
 	}
 }
@@ -256,13 +257,15 @@ func (fs *files) applied(m *Machine) {
 	if len(m.outcome.Files) == 0 {
 		return
 	}
-	if fs.lookAt = 0; !fs.known(m) {
+	fs.lookAt = 0
+	if !fs.known(m) {
 		fs.indexed = false
 		return
 	}
 	for i := range m.outcome.Files {
 		f := &m.outcome.Files[i]
-		if fs.indexFile(m, f.ID); m.chat.File(f.ID) == nil {
+		fs.indexFile(m, f.ID)
+		if m.chat.File(f.ID) == nil {
 			fs.rowRemoved(m, f)
 		}
 	}

@@ -83,7 +83,8 @@ func (fs *files) putDone(m *Machine, j *fileJob, in *FileDone, out *Output) {
 		fs.noteOrphan(m, j.Key, j.Bucket)
 	case !inBucket(m, rowOf(m, j.Key)):
 		fs.forgetFailures(j.Key.ID)
-		if fs.moving.put.set(j.Key.ID, true); !m.leads() {
+		fs.moving.put.set(j.Key.ID, true)
+		if !m.leads() {
 			fs.reports.sendAt = 0
 		}
 	}
@@ -135,7 +136,8 @@ func (fs *files) bucketListed(m *Machine, j *fileJob, in *FileDone, out *Output)
 		if f == nil || f.Size != object.Size {
 			continue
 		}
-		if there = append(there, f.ID); f.State != chat.FileReserved && !inBucket(m, f) {
+		there = append(there, f.ID)
+		if f.State != chat.FileReserved && !inBucket(m, f) {
 			found = append(found, f.ID)
 		}
 	}

@@ -227,7 +227,8 @@ func (fs *files) serveWaiters(m *Machine, out *Output) {
 			if w.file == 0 && m.now >= w.sendAt {
 				reserve, w.sendAt = append(reserve, w.wants), m.now+forwardEvery
 			}
-			if fs.soon(w.until); w.file == 0 {
+			fs.soon(w.until)
+			if w.file == 0 {
 				fs.soon(w.sendAt)
 			}
 			fs.waiters = append(fs.waiters, w)
@@ -245,13 +246,15 @@ func (fs *files) serveWaiters(m *Machine, out *Output) {
 // uploadEnds answers an upload if it can, and else sees to it that its bytes become this server's copy.
 func (fs *files) uploadEnds(m *Machine, w *fileWaiter, temp uint64, out *Output) bool {
 	f := m.chat.Uploaded(w.wants.Upload)
-	if w.file = 0; f == nil {
+	w.file = 0
+	if f == nil {
 		return false
 	}
 	canHold := func(id raft.ID) bool {
 		return id == m.cfg.Raft.ID || fs.holding(m, id, f) == holdsIt || fs.hasRoom(m, id, f.Size)
 	}
-	switch w.file = f.ID; {
+	w.file = f.ID
+	switch {
 	case f.State == chat.FileStored:
 		m.reply(w.call, Reply{Class: session.Applied, Pos: m.pos(m.applied), File: new(f.File)}, out)
 		return true
@@ -319,7 +322,8 @@ func (fs *files) proposeReservation(m *Machine, c *chat.ReserveFile, out *Output
 	if !m.decides() || m.room.short || underWay || len(rs.reserving) >= maxReserving || m.chat.Uploaded(c.Upload) != nil {
 		return
 	}
-	if m.proposeOwn(m.now, *c, out); m.rout.Proposed.Refused == raft.NotRefused {
+	m.proposeOwn(m.now, *c, out)
+	if m.rout.Proposed.Refused == raft.NotRefused {
 		rs.reserving = append(rs.reserving, proposedUpload{c.Upload, m.rout.Proposed.First})
 	}
 }

@@ -45,7 +45,8 @@ func (fs *files) pullFiles(m *Machine, out *Output) {
 func (fs *files) pullLacking(m *Machine, out *Output) {
 	next, _ := slices.BinarySearch(fs.lacking, fs.pullFrom)
 	for n, id := range fs.lacking[next:] {
-		if fs.pullFrom = id; fs.running(PullFile, false) >= maxOtherPulls {
+		fs.pullFrom = id
+		if fs.running(PullFile, false) >= maxOtherPulls {
 			return
 		}
 		if n == filesInStep {
@@ -56,7 +57,8 @@ func (fs *files) pullLacking(m *Machine, out *Output) {
 			fs.pull(m, f, false, false, out)
 		}
 	}
-	if fs.pullFrom = 0; next > 0 {
+	fs.pullFrom = 0
+	if next > 0 {
 		fs.soon(m.now + pauseAfterFailure)
 	}
 }

@@ -84,7 +84,8 @@ func (fs *files) removeFiles(m *Machine, out *Output) {
 func (fs *files) removeOrphans(m *Machine, list *[]orphan, kind FileJobKind, most int, out *Output) {
 	for len(*list) > 0 && (*list)[0].at <= m.now && fs.running(kind, false) < most {
 		o := (*list)[0]
-		switch *list = (*list)[1:]; {
+		*list = (*list)[1:]
+		switch {
 		case rowOf(m, o.key) != nil, o.bucket == "" && fs.copyOf(o.key) == nil, o.bucket != "" && !m.leads():
 		case !o.passed, o.bucket == "" && fs.busy(o.key):
 			fs.noteOrphan(m, o.key, o.bucket)
@@ -153,7 +154,8 @@ func (fs *files) hasOrphans() bool { return len(fs.removal.orphans) > 0 }
 
 // addOrphansTo completes the status of erasure, which is not done while the bytes of an erased file remain.
 func (fs *files) addOrphansTo(m *Machine, s *ErasureStatus) {
-	if s.Files = len(fs.removal.orphans); m.leads() {
+	s.Files = len(fs.removal.orphans)
+	if m.leads() {
 		s.Files = max(s.Files, len(fs.removal.objects))
 	}
 	if o := fs.removal.orphans; len(o) > 0 && o[0].at < m.now && !rowsAreProven(m) {

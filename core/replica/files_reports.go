@@ -212,7 +212,8 @@ func (fs *files) proposeFiles(m *Machine, ids idSet, command func(chat.FileIDs) 
 	}
 	for some := range slices.Chunk(ids, chat.MaxItems) {
 		cmd := command(chat.FileIDsOf(some...))
-		if m.proposeOwn(m.now, cmd, out); m.rout.Proposed.Refused != raft.NotRefused {
+		m.proposeOwn(m.now, cmd, out)
+		if m.rout.Proposed.Refused != raft.NotRefused {
 			fs.soon(m.now + pauseAfterFailure)
 			return
 		}

@@ -100,7 +100,8 @@ func (c *sharers) ask(at int, q replica.Query) replica.Reply {
 	c.person.ID++
 	c.step(at, replica.Calls{List: []replica.Call{{Conn: 1, ID: c.person.ID, Device: c.person.Device, Query: q}}})
 	for i := 0; len(c.replies) == 0; i++ {
-		if c.now += time.Millisecond; i > 10_000 {
+		c.now += time.Millisecond
+		if i > 10_000 {
 			c.t.Fatalf("%T is not answered", q)
 		}
 		c.step(i%3, replica.Tick{})

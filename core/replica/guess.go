@@ -85,7 +85,8 @@ func (d *door) guessed(w *waiting, wrong bool) {
 		if !ok {
 			continue
 		}
-		if b.open = max(0, b.open-1); !wrong {
+		b.open = max(0, b.open-1)
+		if !wrong {
 			b.full -= g.pace(0).every
 		}
 		d.guesses[g] = b
@@ -95,7 +96,8 @@ func (d *door) guessed(w *waiting, wrong bool) {
 
 // countGuess is door.guessed for a secret that was looked at.
 func (m *Machine) countGuess(w *waiting, wrong bool, out *Output) {
-	if m.door.guessed(w, wrong); wrong {
+	m.door.guessed(w, wrong)
+	if wrong {
 		m.noteGuess(WrongGuess, &w.call, out)
 	}
 }

@@ -72,7 +72,8 @@ func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read thread %d of conversation %d: %v; verify the store", q.Root, t.Conversation, err)
 		return
 	}
-	if f.places, t.More = inOrder(entries, w); q.Root >= t.First {
+	f.places, t.More = inOrder(entries, w)
+	if q.Root >= t.First {
 		f.seqs = []uint64{q.Root}
 	}
 	m.findPlaces(f, out)
@@ -102,7 +103,8 @@ func (m *Machine) findPlaces(f fetch, out *Output) {
 			blocks = append(blocks, next)
 		}
 	}
-	if f.seqs, f.step = stored, readsPlaces; len(stored) == 0 {
+	f.seqs, f.step = stored, readsPlaces
+	if len(stored) == 0 {
 		m.placesFound(f, nil, out)
 		return
 	}

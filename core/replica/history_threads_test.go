@@ -109,7 +109,8 @@ func TestHistoryWithoutReplies(t *testing.T) {
 			for _, q := range []replica.History{{WithoutReplies: true}, {WithoutReplies: true, Latest: true}, {Root: 1}, {Root: 1, Latest: true}} {
 				q.With, q.Limit = chat.General, 5
 				fetches, rows := a.cost(ada, q)
-				if list = append(list, fmt.Sprint(fetches, " fetches, ", rows, " rows")); fetches == 0 || fetches > 4 {
+				list = append(list, fmt.Sprint(fetches, " fetches, ", rows, " rows"))
+				if fetches == 0 || fetches > 4 {
 					t.Errorf("%+v takes %d fetches", q, fetches)
 				}
 			}

@@ -273,7 +273,8 @@ func (m *Machine) raise(now time.Duration, out *Output) {
 
 // raising says which level is needed, and whether there is anything to be done about it.
 func (m *Machine) raising() (level uint8, due bool) {
-	switch level = m.levels.asked; {
+	level = m.levels.asked
+	switch {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
 	case m.leads():

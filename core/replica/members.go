@@ -218,7 +218,8 @@ func (m *Machine) changeAsked(from raft.ID, r *ChangeRequest, out *Output) {
 	default:
 		a = m.decideChange(&r.Change, r.DateMs, out)
 	}
-	switch a.Nonce = r.Nonce; {
+	a.Nonce = r.Nonce
+	switch {
 	case r.Change.Kind == Announce:
 	case a.Class == session.NotApplied:
 		m.answerChange(from, a, out)

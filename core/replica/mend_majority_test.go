@@ -63,7 +63,8 @@ func (c *survivors) step(at int, in replica.Input) {
 	for todo := []happening{{at, in}}; len(todo) > 0; todo = todo[1:] {
 		var out replica.Output
 		at, store := todo[0].at, c.stores[todo[0].at]
-		if c.machines[at].Step(c.now, todo[0].in, &out); out.Fatal != "" {
+		c.machines[at].Step(c.now, todo[0].in, &out)
+		if out.Fatal != "" {
 			c.t.Fatalf("%s: n%d: %s", c.name, at+1, out.Fatal)
 		}
 		answer := func(in replica.Input, err error) {

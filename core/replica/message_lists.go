@@ -53,14 +53,16 @@ func (q ListMessages) rows(m *Machine, dev session.DeviceID) (lists []row.Range,
 		if code != chat.OK && code != chat.NoSuchMessage { // else they have said nothing yet
 			return nil, code
 		}
-		if lists = []row.Range{chat.PinList(in)}; q.Kind == Files {
+		lists = []row.Range{chat.PinList(in)}
+		if q.Kind == Files {
 			lists[0] = chat.FileList(in)
 		}
 	default:
 		lists = m.chat.MentionLists(uid)
 	}
 	for i := range lists {
-		if lists[i].Limit = 1 + min(q.limit(), max(listRows/len(lists), 1)); q.Before != 0 {
+		lists[i].Limit = 1 + min(q.limit(), max(listRows/len(lists), 1))
+		if q.Before != 0 {
 			lists[i].To = int64(min(q.Before-1, uint64(lists[i].To)))
 		}
 	}

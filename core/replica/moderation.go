@@ -81,7 +81,8 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 		msg = m.present(&f, uid, msg)
 		msg.Activity = nil // the report shows what its author wrote, and nothing of others
 		hit := Hit{msg, m.chat.ConversationName(msg.Conversation), m.chat.ShownName(msg.Author)}
-		if list.Reports = append(list.Reports, Report{hit, r.ID, r.By, r.Date, r.Reason}); more {
+		list.Reports = append(list.Reports, Report{hit, r.ID, r.By, r.Date, r.Reason})
+		if more {
 			list.Next = r.ID
 		}
 	}

@@ -94,7 +94,8 @@ func (n *notifier) fetchTexts(m *Machine, out *Output) {
 		t.list = nil
 	}
 	wanted := t.wanted
-	if t.wanted = nil; len(wanted) == 0 || t.read.id != 0 {
+	t.wanted = nil
+	if len(wanted) == 0 || t.read.id != 0 {
 		return
 	}
 	var ranges []row.Range

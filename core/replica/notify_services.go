@@ -71,7 +71,8 @@ func (n *notifier) status(m *Machine) WebPushStatus {
 	}
 	for _, s := range n.services {
 		l := line(s.name)
-		if l.Accepted, l.Gone, l.Failed = s.accepted, s.gone, s.failed; s.isFailing(m.now) {
+		l.Accepted, l.Gone, l.Failed = s.accepted, s.gone, s.failed
+		if s.isFailing(m.now) {
 			l.FailingFor, l.Failure = s.lastFailed-s.first, s.failure
 		}
 	}

@@ -22,7 +22,8 @@ type pushServices struct {
 func (p *pushServices) do(now time.Duration, out *replica.Output) (answers []replica.Input) {
 	for _, n := range out.Notifications {
 		done := replica.NotificationDone{ID: n.ID, Outcome: replica.Accepted, Why: "it said so"}
-		if p.got = append(p.got, n); p.answer != nil {
+		p.got = append(p.got, n)
+		if p.answer != nil {
 			done.Outcome = p.answer(n)
 		}
 		if done.Outcome != 0 {

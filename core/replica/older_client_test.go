@@ -13,7 +13,8 @@ func TestOlderClientIsNotSentAfterErasedMessages(t *testing.T) {
 	for _, young := range []bool{true, false} {
 		a, ada, bob, cat := withAdmin(t)
 		a.apply(ada, chat.Send{To: "bob", Body: "old"}, chat.Send{To: "bob", Body: "old"})
-		if a.wait(100 * time.Second); young {
+		a.wait(100 * time.Second)
+		if young {
 			a.apply(ada, chat.Send{To: "bob", Body: "young"})
 		}
 		a.operator(chat.DeleteUser{Name: "bob", UID: a.ask(bob, replica.Whoami{}).Identity.UID})

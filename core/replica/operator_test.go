@@ -52,7 +52,8 @@ func TestStrangersRaiseNoLevel(t *testing.T) {
 	if r := a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: signup, Invite: chat.InviteHash{1}}); r.Code != "" {
 		t.Errorf("signup: %q, want the code ignored", r.Code)
 	}
-	if a.wait(2 * time.Second); a.m.Level() != chat.FirstLevel {
+	a.wait(2 * time.Second)
+	if a.m.Level() != chat.FirstLevel {
 		t.Errorf("level %d is in force", a.m.Level())
 	}
 }
@@ -81,7 +82,8 @@ func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
 	}
 	c.loses = nil
 	c.wait(time.Second)
-	if forward(2); m.Chat().OperatorSeq() != 2 {
+	forward(2)
+	if m.Chat().OperatorSeq() != 2 {
 		t.Errorf("%d commands of operators are applied, want 2", m.Chat().OperatorSeq())
 	}
 }

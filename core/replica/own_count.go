@@ -112,7 +112,8 @@ func (c *counting) take(rows []row.Row) (err error) {
 	for _, r := range rows {
 		c.cost += costOfMessage + time.Duration(chat.BodySize(r))*costOfReading
 		msg, bad := chat.MessageOf(r)
-		if err = cmp.Or(err, bad); msg.Author == c.author {
+		err = cmp.Or(err, bad)
+		if msg.Author == c.author {
 			c.Own++
 		}
 	}

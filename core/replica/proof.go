@@ -121,7 +121,8 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)
 	}
-	switch w.evidence.Proof = &proof; {
+	w.evidence.Proof = &proof
+	switch {
 	case m.unfit():
 		m.redirect(&w.call, out)
 	case in.Busy:

@@ -116,17 +116,20 @@ func TestRefreshWaitsForConfirmRestore(t *testing.T) {
 		a.provider.answer.Claims.Subject = fmt.Sprint(n)
 		a.call(signInCall(10+n, chat.ByProvider))
 	}
-	if a.wait(11 * time.Second); len(a.provider.refreshes) != 0 || !strings.Contains(a.m.ProviderTrouble(), "confirm-restore") {
+	a.wait(11 * time.Second)
+	if len(a.provider.refreshes) != 0 || !strings.Contains(a.m.ProviderTrouble(), "confirm-restore") {
 		t.Fatalf("%d refreshes, and the warning is %q", len(a.provider.refreshes), a.m.ProviderTrouble())
 	}
 	a.operator(chat.ConfirmRestore{Epoch: 1})
-	if a.wait(time.Second); len(a.provider.refreshes) != 4 {
+	a.wait(time.Second)
+	if len(a.provider.refreshes) != 4 {
 		t.Fatalf("%d refreshes at once", len(a.provider.refreshes))
 	}
 	for _, r := range a.provider.refreshes {
 		a.step(replica.RefreshDone{ID: r.ID, Trouble: "no answer"})
 	}
-	if a.wait(time.Second); len(a.provider.refreshes) != 6 {
+	a.wait(time.Second)
+	if len(a.provider.refreshes) != 6 {
 		t.Errorf("%d refreshes in all", len(a.provider.refreshes))
 	}
 }

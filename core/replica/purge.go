@@ -128,7 +128,8 @@ type ErasureStatus struct {
 
 func (p *purging) status(m *Machine) ErasureStatus {
 	s := ErasureStatus{Last: raft.Index(m.chat.LastErasure()), Purged: p.done, Why: p.why, RetentionSec: m.chat.RetentionSec(), Reports: m.chat.OpenReports()}
-	if s.ToDelete, s.Blanking = m.chat.Sweeps(); p.through != 0 {
+	s.ToDelete, s.Blanking = m.chat.Sweeps()
+	if p.through != 0 {
 		s.Waiting = max(m.now-p.since, 0)
 	}
 	if s.ToDelete > 0 || s.Blanking {

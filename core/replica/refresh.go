@@ -137,7 +137,8 @@ func (r *refresher) done(m *Machine, in RefreshDone, out *Output) {
 	}
 	j, p := &r.jobs[i], m.chat.Provider()
 	r.lookAt = min(r.lookAt, m.now+refreshLookGap)
-	if j.id, j.trouble = 0, in.Trouble; in.Trouble != "" {
+	j.id, j.trouble = 0, in.Trouble
+	if in.Trouble != "" {
 		j.at = m.now + retryPause(p)
 		return
 	}

@@ -154,7 +154,8 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	if len(data) == 0 {
 		return
 	}
-	if m.stepRaft(m.now, raft.Propose{Data: data}, out); m.rout.Proposed.Refused == raft.NotRefused {
+	m.stepRaft(m.now, raft.Propose{Data: data}, out)
+	if m.rout.Proposed.Refused == raft.NotRefused {
 		rs.proposed = append(rs.proposed, proposedRelay{r.name(), m.raft.Status().Last.Index, r.updates()})
 	}
 }

@@ -143,7 +143,8 @@ func (m *Machine) pushReads(out *Output) {
 		caller = o.Message.Author
 	}
 	for _, e := range o.Events {
-		if m.pushRead(e.Account, e.Conversation, out); e.Account == caller {
+		m.pushRead(e.Account, e.Conversation, out)
+		if e.Account == caller {
 			caller = 0
 		}
 	}

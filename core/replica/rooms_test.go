@@ -165,7 +165,8 @@ func TestDevicesGetTheEventsOfTheirLevel(t *testing.T) {
 		a, _, bob := inRoom(t, nil)
 		in := c.attach
 		in.Conn, in.Sub, in.Device, in.Token = 9, 1, bob.dev, bob.tok
-		if a.step(in); len(a.pushes) != 1 || a.pushes[0].Event.Kind != c.want {
+		a.step(in)
+		if len(a.pushes) != 1 || a.pushes[0].Event.Kind != c.want {
 			t.Errorf("level %d, rooms %t: pushed %+v, want one event of kind %d", in.Level, in.Rooms, a.pushes, c.want)
 		}
 	}
@@ -203,7 +204,8 @@ func TestReadingRaisesNoLevel(t *testing.T) {
 	ada := a.signup(1, "ada")
 	a.want(a.ask(ada, replica.ListConversations{}), session.NotApplied, string(replica.OlderServer))
 	a.want(a.do(ada, chat.MarkRead{In: ops}), session.NotApplied, string(replica.OlderServer))
-	if a.wait(5 * time.Second); a.m.Level() != chat.FirstLevel {
+	a.wait(5 * time.Second)
+	if a.m.Level() != chat.FirstLevel {
 		t.Errorf("level %d is in force", a.m.Level())
 	}
 }
@@ -236,7 +238,8 @@ func TestEditsDoNotStarveHistory(t *testing.T) {
 			if edits++; edits > 10 {
 				t.Fatalf("%+v gets no answer", q)
 			}
-			if a.held = nil; !q.Latest {
+			a.held = nil
+			if !q.Latest {
 				last = a.apply(ada, toOps("on the next page")).Seq
 			}
 			a.apply(ada, chat.Edit{In: ops, Seq: 2, Body: fmt.Sprint(edits)})

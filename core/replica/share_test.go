@@ -28,25 +28,30 @@ func TestReadsKeepToTheirShare(t *testing.T) {
 		}
 		a.wait(time.Millisecond)
 	}
-	if ask(7); a.answered(7, 30) == nil {
+	ask(7)
+	if a.answered(7, 30) == nil {
 		t.Fatal("ada waits though she is alone")
 	}
 	a.ask(bob, replica.Whoami{})
-	if ask(8); a.answered(8, 5) == nil || a.answered(8, 15) != nil {
+	ask(8)
+	if a.answered(8, 5) == nil || a.answered(8, 15) != nil {
 		t.Fatalf("beside bob, ada has %d of 30 pages at once, want about 8", len(a.replies)-31)
 	}
 	before := a.now
 	for range 5000 {
 		a.ask(bob, replica.History{With: "bob", Latest: true})
 	}
-	if a.do(ada, chat.Send{To: "bob", Body: "still here"}); a.now != before {
+	a.do(ada, chat.Send{To: "bob", Body: "still here"})
+	if a.now != before {
 		t.Errorf("bob's pages, one at a time, and ada's message had to wait for %v", a.now-before)
 	}
-	if a.wait(4 * time.Second); a.answered(8, 30) == nil {
+	a.wait(4 * time.Second)
+	if a.answered(8, 30) == nil {
 		t.Error("ada does not get all her pages")
 	}
 	a.wait(time.Minute)
-	if ask(9); a.answered(9, 30) == nil {
+	ask(9)
+	if a.answered(9, 30) == nil {
 		t.Error("ada waits though bob has been silent for a minute")
 	}
 }

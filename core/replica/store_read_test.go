@@ -18,7 +18,8 @@ func notifierReads(t *testing.T) (a *alone, ada, cat *person, sent chat.Result, 
 	read = &replica.Output{}
 	a.held = &read.Fetches
 	a.wait(time.Duration(a.m.Chat().WebPush().DelayNs()) + time.Second)
-	if a.held = nil; len(read.Fetches) != 1 {
+	a.held = nil
+	if len(read.Fetches) != 1 {
 		t.Fatalf("%d reads are out, want 1", len(read.Fetches))
 	}
 	return a, ada, cat, sent, read

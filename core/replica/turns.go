@@ -491,7 +491,8 @@ func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
 		}
 	}
 	if p := &t.people[i]; len(kept) < len(p.line) {
-		if p.line = kept; len(kept) == 0 && p.waiting {
+		p.line = kept
+		if len(kept) == 0 && p.waiting {
 			p.waiting = false
 			t.ring = slices.DeleteFunc(t.ring, func(j int) bool { return j == i })
 			t.stuck = false

@@ -226,7 +226,8 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 			c.voidUpTo(min(n.DSeq, safe), n.persist)
 			mayRun := c.keepNumber(&n, free, rollback)
 			if bound := c.cfg.BoundToHistory; bound != nil && bound(n.Command) {
-				if c.outdate(&n, mayRun); !mayRun {
+				c.outdate(&n, mayRun)
+				if !mayRun {
 					continue
 				}
 				n = c.newVoid(n.DSeq, n.persist)
@@ -277,7 +278,8 @@ func (c *Client) outdate(n *number, mayRun bool) {
 		c.outbox.told = append(c.outbox.told, told{outcome: o})
 	}
 	if n.void != 0 {
-		if o.ID = n.void; !mayRun {
+		o.ID = n.void
+		if !mayRun {
 			o.Reply.Code = string(Voided)
 		}
 		c.outbox.told = append(c.outbox.told, told{outcome: o})

@@ -98,7 +98,8 @@ func TestLaterRestoreWins(t *testing.T) {
 			func(cfg *ClientConfig) { cfg.FollowRestore, cfg.Date = true, now })
 		there := func(r *Reply) { r.Pos, r.Expected = Pos{c.other, 30}, 3 }
 		r.do(quick(1, "a"))
-		if r.do(r.answer(5, NotApplied, otherHistory, there)); r.c.crossing == probing {
+		r.do(r.answer(5, NotApplied, otherHistory, there))
+		if r.c.crossing == probing {
 			r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
 		}
 		if got := r.c.Pos().Epoch == c.other; got != c.supersedes || got && r.c.Supersedes(c.at, c.other) {
@@ -328,7 +329,8 @@ func TestLateRefusalAfterResume(t *testing.T) {
 	late := r.answer(0, NotApplied, otherHistory, restored)
 	r.do(r.answer(5, NotApplied, otherHistory, restored))
 	r.do(Resume{})
-	if r.do(late); r.c.Stopped() != "" {
+	r.do(late)
+	if r.c.Stopped() != "" {
 		t.Fatalf("the client stops again, with %s", r.c.Stopped())
 	}
 	r.now = r.c.Deadline()

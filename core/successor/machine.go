@@ -84,11 +84,13 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		if m.phase == starting {
 			m.phase, m.began = checking, now
 		}
-		if m.tick, out.Look = in, now >= m.lookAt; out.Look {
+		m.tick, out.Look = in, now >= m.lookAt
+		if out.Look {
 			m.lookAt = now + m.lookInterval()
 		}
 	case Leader:
-		if m.hasLeader = in.Known; in.Known {
+		m.hasLeader = in.Known
+		if in.Known {
 			m.electingUntil = now + electionWithin
 		}
 	case Met:

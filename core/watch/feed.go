@@ -150,7 +150,8 @@ func (f *watched) ack(in Ack, out *Output) {
 		}
 	}
 	n := f.skips.Extend(in.N)
-	if f.acked = max(f.acked, n); !in.Now {
+	f.acked = max(f.acked, n)
+	if !in.Now {
 		f.note(Note{Kind: Acked, N: n}, out)
 	}
 	if f.Granted {

@@ -126,7 +126,8 @@ func (m *Machine) raiseAnchor(f *watched, pos replica.Pos, check uint64) {
 }
 
 func (m *Machine) setAnchor(f *watched, a session.Anchor) {
-	if f.anchor = a; f.pos.Epoch == m.pos.Epoch {
+	f.anchor = a
+	if f.pos.Epoch == m.pos.Epoch {
 		m.lastFed = a
 	}
 }

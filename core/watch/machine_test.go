@@ -29,7 +29,8 @@ func play(t *testing.T, follow bool, script []line) {
 		if _, tick := l.in.(Tick); tick {
 			now = m.Deadline()
 		}
-		if m.Step(now, l.in, &out); words(&out) != l.want {
+		m.Step(now, l.in, &out)
+		if words(&out) != l.want {
 			t.Fatalf("line %d, %T: got %q, want %q", i+1, l.in, words(&out), l.want)
 		}
 	}

@@ -90,7 +90,8 @@ func TestUnknownVerdicts(t *testing.T) {
 func TestSkew(t *testing.T) {
 	h := script("ann send bob a = 1; bob page ann = 0")
 	for skew, want := range []lin.Verdict{lin.Illegal, lin.Pass} {
-		if h.Meta.Skew = uint64(skew); Check(h, Options{}).Verdict != want {
+		h.Meta.Skew = uint64(skew)
+		if Check(h, Options{}).Verdict != want {
 			t.Errorf("with a skew of %d: want %v", skew, want)
 		}
 	}
@@ -115,7 +116,8 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 		p := randomPartition(rand.New(rand.NewPCG(seed, 0)))
 		result, _ := p.search(DefaultBudget)
 		want := hasOrder(state{}, p.entries)
-		if verdicts[want]++; want != (result == porcupine.Ok) {
+		verdicts[want]++
+		if want != (result == porcupine.Ok) {
 			t.Fatalf("seed %d: the search says %v to %v", seed, result, p.entries)
 		}
 		if !want {
@@ -142,11 +144,13 @@ func randomPartition(r *rand.Rand) *partition {
 			op.messages = slices.Clone(texts[op.after:])
 		case op.kind == edit && len(texts) > 0:
 			m = message{number: 1 + r.Uint64N(m.number-1), text: m.text[r.IntN(2):], edited: true}
-			if op.number, op.messages = m.number, []message{m}; happens {
+			op.number, op.messages = m.number, []message{m}
+			if happens {
 				texts[m.number-1] = m
 			}
 		default:
-			if op = (operation{kind: send, number: m.number, messages: []message{m}, unanswered: optional}); happens {
+			op = (operation{kind: send, number: m.number, messages: []message{m}, unanswered: optional})
+			if happens {
 				texts = append(texts, m)
 			}
 		}

@@ -49,7 +49,8 @@ func (all *partitions) of(o object) *partition {
 }
 
 func (p *partition) add(c *call, op operation, optional bool) {
-	if p.entries = append(p.entries, &entry{op, c, optional}); optional {
+	p.entries = append(p.entries, &entry{op, c, optional})
+	if optional {
 		return
 	}
 	p.highest = max(p.highest, op.number)

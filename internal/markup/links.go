@@ -64,7 +64,8 @@ func linkAt(s string) string {
 			break
 		}
 		if inHost && strings.ContainsRune("/?#", r) {
-			if inHost = false; !host.MatchString(s[start:end]) {
+			inHost = false
+			if !host.MatchString(s[start:end]) {
 				break
 			}
 		}
@@ -73,7 +74,8 @@ func linkAt(s string) string {
 			break
 		}
 		if !unspaced && size > 1 && isLetterOrNumber(r) && unspacedScript.MatchString(string(r)) {
-			if unspaced = true; !beginsPart.MatchString(s[max(end-5, 0) : end+size]) {
+			unspaced = true
+			if !beginsPart.MatchString(s[max(end-5, 0) : end+size]) {
 				break
 			}
 		}

@@ -174,7 +174,8 @@ func (p *parser) links(start int, piece string) {
 			link = strings.TrimSuffix(link, "_")
 		}
 		span := p.add(Link, link)
-		if span.Target = link; www {
+		span.Target = link
+		if www {
 			span.Target = "https://" + link
 		}
 		i += len(link) - 1

@@ -76,7 +76,8 @@ func lineStart(s string) string {
 }
 
 func (p *parser) newLine(start string) {
-	switch p.done += len(start); {
+	p.done += len(start)
+	switch {
 	case start == "\n":
 		p.begin(Text, "")
 	case start[1] == '>':

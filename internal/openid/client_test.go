@@ -266,7 +266,8 @@ func TestBadAnswersAreRefused(t *testing.T) {
 			f := start(t, row.issuer, Options{})
 			f.behave(row.behavior)
 			p, err := f.signIn(t.Context())
-			if wantError(t, err, row.code, row.cause); !reflect.DeepEqual(p, Person{}) {
+			wantError(t, err, row.code, row.cause)
+			if !reflect.DeepEqual(p, Person{}) {
 				t.Errorf("it returns %+v", p)
 			}
 		})
@@ -354,7 +355,8 @@ func TestRefresh(t *testing.T) {
 		b.Tokens = claims{"id_token": nil}
 		f.behave(b)
 		p, err := f.Refresh(t.Context(), oidctest.ClientSecret, last.RefreshToken)
-		if wantError(t, err, code, ""); p.Subject != subject {
+		wantError(t, err, code, "")
+		if p.Subject != subject {
 			t.Errorf("the subject is %q, want %q", p.Subject, subject)
 		}
 		last.RefreshToken = cmp.Or(p.RefreshToken, last.RefreshToken)
@@ -408,7 +410,8 @@ func FuzzAnswers(f *testing.F) {
 		x := fixture{New(base.provider), base.mock}
 		x.transport.next = roundTripper(func(r *http.Request) (*http.Response, error) {
 			w := httptest.NewRecorder()
-			if w.Header().Set("Content-Type", "application/json"); r.URL.Path == paths[int(which)%len(paths)] {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == paths[int(which)%len(paths)] {
 				w.WriteString(strings.ReplaceAll(body, oidctest.SecretPrefix, " "))
 			} else {
 				x.mock.Answer(w, r)
@@ -416,7 +419,8 @@ func FuzzAnswers(f *testing.F) {
 			return w.Result(), nil
 		})
 		p, err := x.signIn(t.Context())
-		if wantError(t, err, CodeOf(err), ""); err == nil && p.Subject != "id-ada" {
+		wantError(t, err, CodeOf(err), "")
+		if err == nil && p.Subject != "id-ada" {
 			t.Errorf("%+v has signed in", p)
 		}
 	})

@@ -72,7 +72,8 @@ func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 		close(p.ended)
 	}()
 	t.Cleanup(func() {
-		if p.Kill(); t.Failed() && previous == nil { // the cleanups of its replacements have run
+		p.Kill()
+		if t.Failed() && previous == nil { // the cleanups of its replacements have run
 			t.Logf("%s said:\n%s", cmd, p.Log.Tail())
 		}
 	})

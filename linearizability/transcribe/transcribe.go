@@ -313,7 +313,8 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 }
 
 func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
-	if e.First, e.Last = first(t.First), t.Last; op == lin.OpRoom {
+	e.First, e.Last = first(t.First), t.Last
+	if op == lin.OpRoom {
 		e.Room, e.More = min(uint64(t.Conversation), maxNumber), t.More
 	}
 	for _, m := range t.Messages {
@@ -335,7 +336,8 @@ func first(seq uint64) uint64 {
 
 func listing(e *lin.Event, l *replica.Listing) {
 	c := &l.Conversations[0]
-	if e.Room = uint64(c.ID); len(l.Members) == 0 {
+	e.Room = uint64(c.ID)
+	if len(l.Members) == 0 {
 		e.Seq, e.First, e.Last, e.Unread = c.Read, first(c.First), c.Last, c.Unread
 	}
 	for _, m := range l.Members {

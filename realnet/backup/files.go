@@ -115,7 +115,8 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	}
 	for ; len(list) >= listEntry; list = list[listEntry:] {
 		f := chat.File{ID: chat.FileID(binary.BigEndian.Uint64(list)), Size: int64(binary.BigEndian.Uint64(list[8+sha256.Size:])), State: chat.FileStored}
-		if copy(f.Sum[:], list[8:]); list[listEntry-1] != 0 {
+		copy(f.Sum[:], list[8:])
+		if list[listEntry-1] != 0 {
 			f.State = chat.FileLost
 		}
 		files = append(files, f)
@@ -168,7 +169,8 @@ func (b *Backup) findFiles(size int64) error {
 	}
 	at, end := b.start+int64(b.Head.Size)+sha256.Size, size-int64(len(b.Files))-sha256.Size
 	var marks []byte
-	if b.Contents = CutShort; end >= at {
+	b.Contents = CutShort
+	if end >= at {
 		tail, err := b.take(end, int(size-end))
 		if err != nil {
 			return err

@@ -37,7 +37,8 @@ func TestAnswersGoWhereTheMessageIs(t *testing.T) {
 	var heard []string
 	w.until(b, "direct", func(m *Message) {
 		heard = append(heard, fmt.Sprintf("%s %s %v %s", m.Conversation, m.From, m.ToMe, m.Text))
-		if echo(m); m.Text == "@echo room" {
+		echo(m)
+		if m.Text == "@echo room" {
 			m.React("tada")
 			file, err := b.Upload(w.ctx, "b.txt", strings.NewReader("other bytes"))
 			w.must(err)
@@ -76,15 +77,18 @@ func TestInterruptedBodyRunsAgain(t *testing.T) {
 		ctx, cancel := context.WithCancel(w.ctx)
 		for m := range b.Messages(ctx) {
 			ids = append(ids, m.ID)
-			if m.Reply(fmt.Sprint("begun in run ", run)); run > 0 {
+			m.Reply(fmt.Sprint("begun in run ", run))
+			if run > 0 {
 				w.must(m.Flush())
 			}
-			if m.Reply(fmt.Sprint("done in run ", run)); run < 2 {
+			m.Reply(fmt.Sprint("done in run ", run))
+			if run < 2 {
 				cancel()
 			}
 			break
 		}
-		if cancel(); errors.Is(b.Err(), context.Canceled) != (run < 2) {
+		cancel()
+		if errors.Is(b.Err(), context.Canceled) != (run < 2) {
 			t.Fatalf("run %d ended with %v", run, b.Err())
 		}
 		w.must(b.Close())

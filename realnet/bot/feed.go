@@ -198,7 +198,8 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 		}
 		for i := range reply.Thread.Messages {
 			m := &reply.Thread.Messages[i]
-			if q.After = m.Seq; m.Seq > e.To {
+			q.After = m.Seq
+			if m.Seq > e.To {
 				break
 			}
 			if err := r.offer(ctx, m, p.Room, reply.Thread.Author(i), place{Event: e.N - 1, Seq: m.Seq}); err != nil {

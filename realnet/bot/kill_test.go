@@ -122,7 +122,8 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 			w.cluster.Abort(leader)
 		}
 		<-time.After(time.Duration(random.IntN(10_000)) * time.Microsecond) // it only chooses the moment: any is right
-		if kill(); len(w.stored().Pending) > 0 {
+		kill()
+		if len(w.stored().Pending) > 0 {
 			unfinished++
 		}
 		if leader >= 0 {

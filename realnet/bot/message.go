@@ -56,7 +56,8 @@ func (m *Message) Reply(text string, files ...File) {
 		return
 	}
 	reply := m.back
-	if reply.Body = text; chat.IsRoom(reply.To) || chat.IsGroup(reply.To) {
+	reply.Body = text
+	if chat.IsRoom(reply.To) || chat.IsGroup(reply.To) {
 		reply.ReplyTo = m.seq
 	}
 	m.add(client.Attach(reply, files...))

@@ -48,7 +48,8 @@ func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 		} else if no, err := b.decide(ctx, next.Pending[0]); err != nil {
 			return refused, err
 		} else {
-			if next.Pending = next.Pending[1:]; no != nil {
+			next.Pending = next.Pending[1:]
+			if no != nil {
 				slog.Warn("bot: a command is dropped", "error", no)
 				refused = errors.Join(refused, no)
 			}

@@ -49,7 +49,8 @@ func TestBotFollowsAnotherHistory(t *testing.T) {
 					b = w.open(w.dir, Config{Server: w.invite()})
 				}
 				w.until(b, "new", func(m *Message) {
-					if echo(m); m.Text == "lost" {
+					echo(m)
+					if m.Text == "lost" {
 						goBack()
 					}
 				})

@@ -81,7 +81,8 @@ func (s *servers) follow(members []string) {
 func meetServers(ctx context.Context, server string, known trust.ClusterKeys) (s servers, err error) {
 	ctx, cancel := context.WithTimeout(ctx, firstContactWithin)
 	defer cancel()
-	switch s.Keys = known; {
+	s.Keys = known
+	switch {
 	case server == "":
 		s.Named = client.DefaultServers
 	case strings.Contains(server, "://"):

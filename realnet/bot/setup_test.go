@@ -114,7 +114,8 @@ func (w *team) until(b *Bot, last string, body func(*Message)) (texts []string) 
 	w.Helper()
 	for m := range b.Messages(w.ctx) {
 		texts = append(texts, m.Text)
-		if body(m); m.Text == last {
+		body(m)
+		if m.Text == last {
 			break
 		}
 	}

@@ -60,7 +60,8 @@ func TestFeedStaysIfAllAreSilent(t *testing.T) {
 	t.Parallel()
 	cluster, pool := newFakeCluster(t, 3), NewPool(1, 0)
 	t.Cleanup(func() {
-		if pool.Close(); len(pool.owners[0].trunks) > 0 {
+		pool.Close()
+		if len(pool.owners[0].trunks) > 0 {
 			t.Error("a trunk outlives its owner")
 		}
 	})

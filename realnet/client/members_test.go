@@ -32,7 +32,8 @@ func TestClientFollowsMovingServers(t *testing.T) {
 				mustDo(t, c, send("before"))
 				for _, s := range cluster.servers {
 					was := s.address
-					if s.move(); writes {
+					s.move()
+					if writes {
 						mustDo(t, c, send("meanwhile"))
 					}
 					if s.address == was {

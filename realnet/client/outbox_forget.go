@@ -20,7 +20,8 @@ func (s *OutboxFile) forgetLater() {
 	s.forgetting = time.AfterFunc(forgetAfter, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.forgetting = nil; !s.closed {
+		s.forgetting = nil
+		if !s.closed {
 			s.forgetSettled()
 			s.forgetLater()
 		}

@@ -36,7 +36,8 @@ func (l virtualLine) run() (probes int, leaveAt time.Duration) {
 			answerAt += now
 		}
 		due := min(p.wakeAt, answerAt)
-		if now = due; l.awake != nil {
+		now = due
+		if l.awake != nil {
 			now = l.awake(due)
 		}
 		if now > due && answerAt <= now { // the timer rings before the answer is read
@@ -140,7 +141,8 @@ func TestOnlyALaterProbeConfirms(t *testing.T) {
 		if send, _ := p.tick(300*milli, following, 0); !send {
 			t.Fatal("no probe is sent")
 		}
-		if p.answered(300*milli, current); p.replaces(300*milli, suspect) != current {
+		p.answered(300*milli, current)
+		if p.replaces(300*milli, suspect) != current {
 			t.Errorf("current is %v, replaces is not", current)
 		}
 	}

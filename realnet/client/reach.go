@@ -44,7 +44,8 @@ var ErrCutOff = errors.New("the server's data may be too old")
 
 // answered notes a reply. Only the refusal of a stale read gives a reason for E_UNAVAILABLE.
 func (r *reach) answered(reply *replica.Reply) {
-	if r.cutOff = nil; reply.Code == string(replica.Unavailable) && reply.Why != "" {
+	r.cutOff = nil
+	if reply.Code == string(replica.Unavailable) && reply.Why != "" {
 		r.cutOff = fmt.Errorf("%w: %s", ErrCutOff, reply.Why)
 	}
 }

@@ -101,7 +101,8 @@ func (b *outboxState) answered(dseq uint64, answer []byte) (p []byte) {
 		if k.dseq != dseq || k.answer != nil {
 			continue
 		}
-		if k.answer = answer; answer == nil {
+		k.answer = answer
+		if answer == nil {
 			delete(b.keys, key)
 			p = appendAnswer(p, k.number(), nil)
 			continue

@@ -55,7 +55,8 @@ func (d *device) say(to string, texts ...string) {
 func (d *device) read(f *client.Feed, last string) (texts []string, n uint64) {
 	for !slices.Contains(texts, last) {
 		p := must(f.Next(d.t.Context()))
-		if n = p.Event.N; p.Message != nil && p.Room == "" {
+		n = p.Event.N
+		if p.Message != nil && p.Room == "" {
 			texts = append(texts, p.Message.Body)
 		}
 	}
@@ -149,7 +150,8 @@ func TestDevicesNoticeARollback(t *testing.T) {
 			for _, r := range c.Status(0).GetRollbackReports() {
 				reporters = append(reporters, r.GetAccount())
 			}
-			if slices.Sort(reporters); !slices.Equal(reporters, []string{"looker", "reader", "sender", "strict"}) || other.Crossings() != 0 {
+			slices.Sort(reporters)
+			if !slices.Equal(reporters, []string{"looker", "reader", "sender", "strict"}) || other.Crossings() != 0 {
 				t.Errorf("status names %q; a device that saw nothing has crossed %d times", reporters, other.Crossings())
 			}
 		})

@@ -107,7 +107,8 @@ func (t *transfer) at(ctx context.Context, address string, try func(context.Cont
 	stop(nil)
 	watching.Wait()
 
-	if idle = a.idle(); a.moved { // so a file is not sent again and again
+	idle = a.idle()
+	if a.moved { // so a file is not sent again and again
 		idle = max(idle, stalledAfter)
 	}
 	switch why := context.Cause(watched); {

@@ -228,12 +228,14 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		backup := filepath.Join(r.unpack(t), "backup.parley")
 		out := today.operate(t, "backup", "verify", backup)
-		if whole("the backup", out); !strings.Contains(out, "verified") {
+		whole("the backup", out)
+		if !strings.Contains(out, "verified") {
 			t.Errorf("the backup is not verified:\n%s", out)
 		}
 		s := found(t, today, 3, "backup restore "+backup)
 		s.startAll(today)
-		if s.level(today, 3); s.accounts() != r.accounts {
+		s.level(today, 3)
+		if s.accounts() != r.accounts {
 			t.Errorf("the new cluster has %d accounts, want %d", s.accounts(), r.accounts)
 		}
 		for i := range s.dirs {

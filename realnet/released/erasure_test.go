@@ -187,7 +187,8 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 		rude := eve.Say(t, "#general", "{removed}").Result.Seq
 		eve.Say(t, "ada", "{erased}")
 		e.do(e.bob, chat.RemoveMessage{In: chat.Where{Name: chat.General}, Seq: rude})
-		if e.do(e.bob, chat.DeleteRoom{Room: room, Name: "#ops"}); r.Level >= chat.Teams {
+		e.do(e.bob, chat.DeleteRoom{Room: room, Name: "#ops"})
+		if r.Level >= chat.Teams {
 			contains(t, e.shows("history #general"), "removed by bob")
 		} else if r.Level >= chat.Rooms {
 			contains(t, e.shows("history #general"), "taken back")
@@ -200,7 +201,8 @@ func TestReleasedDeviceAfterModeration(t *testing.T) {
 		e.do(e.bob, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 		e.do(e.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"})
 		e.say("#ops", "b")
-		if e.shows("read", "b"); r.Level >= chat.Rooms {
+		e.shows("read", "b")
+		if r.Level >= chat.Rooms {
 			e.shows("history #ops", "b")
 			e.ada.parley("send", "#ops", "it goes on")
 			e.ada.parley("unread")

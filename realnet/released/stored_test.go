@@ -33,7 +33,8 @@ func TestReleasedStores(t *testing.T) {
 				if errors.As(err, new(*realnet.NoLog)) { // also after the backup
 					return nil
 				}
-				if replayed++; err == nil && digest != w.Found.Digest {
+				replayed++
+				if err == nil && digest != w.Found.Digest {
 					t.Errorf("the log of n%d gives the digest %v, and its rows have %v", n, digest, w.Found.Digest)
 				}
 				return err

@@ -121,7 +121,8 @@ func (p person) downloadsAll(sent string, conversations ...string) (n int) {
 	for _, in := range conversations {
 		for _, file := range objectsOf(p.t, p.parley("files", in, "--json")) {
 			name := file["name"].(string)
-			if n++; p.parley("download", in, fmt.Sprint(file["seq"]), name, "--output", "-") != textOf(p.t, sent, name) {
+			n++
+			if p.parley("download", in, fmt.Sprint(file["seq"]), name, "--output", "-") != textOf(p.t, sent, name) {
 				p.t.Errorf("%s in %s has other bytes than were sent", name, in)
 			}
 		}

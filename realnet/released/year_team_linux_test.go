@@ -189,11 +189,13 @@ func (y *year) checkMessages() {
 		var got []string
 		for line := range strings.Lines(y.bob.parley("history", conversation, "--json", "--limit", "1000")) {
 			var m struct{ T, Body string }
-			if check(y.t, json.Unmarshal([]byte(line), &m)); m.T == "msg" {
+			check(y.t, json.Unmarshal([]byte(line), &m))
+			if m.T == "msg" {
 				got = append(got, m.Body)
 			}
 		}
-		if total += len(want); !slices.Equal(got, want) {
+		total += len(want)
+		if !slices.Equal(got, want) {
 			y.t.Errorf("%s has\n%q, want\n%q", conversation, got, want)
 		}
 	}

@@ -77,7 +77,8 @@ func TestHiddenHistoryOfARoomThatWasPublic(t *testing.T) {
 	operate := func(cmd chat.Command) chat.Result {
 		var out chat.Outcome
 		f.at.Index++
-		if f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: f.chat.OperatorSeq() + 1, Command: cmd}, &out); out.Result.Code != chat.OK {
+		f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: f.chat.OperatorSeq() + 1, Command: cmd}, &out)
+		if out.Result.Code != chat.OK {
 			t.Fatalf("%+v: %s", cmd, out.Result.Code)
 		}
 		f.store(out.Effects)

@@ -138,7 +138,8 @@ func (f file) update(change func(*update)) error {
 	}
 	defer tx.Rollback()
 	u := &update{tx: tx, prepared: map[string]*sql.Stmt{}}
-	if change(u); u.err != nil {
+	change(u)
+	if u.err != nil {
 		return u.err
 	}
 	return tx.Commit()

@@ -106,7 +106,8 @@ func (x *Index) forget(ctx context.Context, bytes bool) error {
 			next, err = x.forgetInPart(from, bytes)
 			return err
 		})
-		if from = next; err != nil {
+		from = next
+		if err != nil {
 			return err
 		}
 		select {

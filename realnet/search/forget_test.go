@@ -26,7 +26,8 @@ var seeds = flag.Int("seeds", 2, "how many histories TestPurgeLeavesNoByte tries
 func (f *fixture) internal(cmd chat.Command) {
 	var out chat.Outcome
 	f.at.Index++
-	if f.chat.ApplyInternal(f.at, cmd, &out); out.Result.Code != chat.OK {
+	f.chat.ApplyInternal(f.at, cmd, &out)
+	if out.Result.Code != chat.OK {
 		f.Fatalf("%+v: %s", cmd, out.Result.Code)
 	}
 	f.store(out.Effects)
@@ -85,7 +86,8 @@ func (f *fixture) left(secrets []string) (found []string) {
 		f.must(err)
 		letters := 0
 		for i, c := range data {
-			if letters++; c < 'a' || c > 'z' {
+			letters++
+			if c < 'a' || c > 'z' {
 				letters = 0
 			} else if letters >= soughtLetters && sought[string(data[i+1-soughtLetters:i+1])] != "" {
 				found = append(found, sought[string(data[i+1-soughtLetters:i+1])])
@@ -223,7 +225,8 @@ func (h *history) answers() {
 	q.Limit = math.MaxInt32
 	got, err := h.file.find(h.Context(), "common", q)
 	h.must(err)
-	if slices.Reverse(got); !slices.EqualFunc(got, h.live, func(entry uint64, s said) bool { return entry == s.Index }) {
+	slices.Reverse(got)
+	if !slices.EqualFunc(got, h.live, func(entry uint64, s said) bool { return entry == s.Index }) {
 		h.Fatalf("at entry %d the index gives %d messages, want %d others", h.at.Index, len(got), len(h.live))
 	}
 	if len(h.live) > 0 {
@@ -268,7 +271,8 @@ func TestPurgeLeavesNoByte(t *testing.T) {
 					h.act()
 				}
 				h.follow()
-				if held += len(h.left(h.erased)); h.IntN(2) == 0 {
+				held += len(h.left(h.erased))
+				if h.IntN(2) == 0 {
 					h.must(h.forget(t.Context(), false))
 					h.answers()
 				}
@@ -303,7 +307,8 @@ func (h *history) act() {
 func TestRebuildSkipsErasedRows(t *testing.T) {
 	h := newHistory(t, 1)
 	for i := range 200 {
-		if h.send(); i == 50 {
+		h.send()
+		if i == 50 {
 			h.raise()
 		}
 		if i%2 == 0 {
@@ -377,7 +382,8 @@ func TestRunForgetsDeletedRoom(t *testing.T) {
 			}
 		}
 	})
-	if h.purge(); h.size() > empty+(full-empty)/10 {
+	h.purge()
+	if h.size() > empty+(full-empty)/10 {
 		t.Errorf("the index has %d bytes: %d before the room, %d with it", h.size(), empty, full)
 	}
 }
@@ -398,7 +404,8 @@ func TestPurgeWithoutIndex(t *testing.T) {
 		h.edit(&h.live[0])
 		h.follow()
 		turnOff(h)
-		if h.purge(); !os.IsNotExist(os.Remove(h.cfg.Dir)) {
+		h.purge()
+		if !os.IsNotExist(os.Remove(h.cfg.Dir)) {
 			t.Errorf("%s: the index is still there", name)
 		}
 	}

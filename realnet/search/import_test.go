@@ -28,7 +28,8 @@ func TestSearchInImportedConversations(t *testing.T) {
 		people[name] = realnettest.NewPerson(name, "password", c.Addresses())
 		defer people[name].Close()
 		r, err := people[name].Command(ctx, chat.Signup{Name: name})
-		if uid[name] = r.Result.UID; err != nil || r.Code != "" {
+		uid[name] = r.Result.UID
+		if err != nil || r.Code != "" {
 			t.Fatal(r.Code, err)
 		}
 	}

@@ -152,7 +152,8 @@ func (x *Index) follow(ctx context.Context) {
 		}
 		begin := time.Now()
 		b, err := x.step()
-		switch pause, wake = followEvery, x.wake; {
+		pause, wake = followEvery, x.wake
+		switch {
 		case err != nil:
 			x.cfg.Log.Warn("search indexing failed", "err", err, "again-in", backoff)
 			pause, wake, backoff = backoff, nil, min(2*backoff+time.Second, 10*time.Minute)

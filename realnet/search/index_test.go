@@ -47,7 +47,8 @@ func (f *fixture) do(who string, cmd chat.Command, about *chat.Message) *chat.Me
 	var out chat.Outcome
 	copy(device[:], who)
 	f.at.Index++
-	if f.chat.Apply(f.at, device, cmd, chat.Evidence{Message: about}, &out); out.Result.Code != chat.OK {
+	f.chat.Apply(f.at, device, cmd, chat.Evidence{Message: about}, &out)
+	if out.Result.Code != chat.OK {
 		f.Fatalf("%s: %+v: %s", who, cmd, out.Result.Code)
 	}
 	f.store(out.Effects)

@@ -47,7 +47,8 @@ func (n Names) mrkdwn(text string) string {
 				quoteFrom = out.Len()
 			}
 		}
-		if at += max(size, 1); size > 0 {
+		at += max(size, 1)
+		if size > 0 {
 			done = at
 		}
 	}

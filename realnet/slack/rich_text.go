@@ -86,7 +86,8 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 			text = styled(styles[0].mark, text, before, next)
 		}
 		out.WriteString(text)
-		if runs = runs[end:]; text != "" {
+		runs = runs[end:]
+		if text != "" {
 			before = lastRune(text)
 		}
 	}

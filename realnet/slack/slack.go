@@ -30,7 +30,8 @@ func (s *String) UnmarshalJSON(data []byte) error {
 		*s = String(data[1 : n-1])
 		return nil
 	}
-	if *s = ""; len(data) > 0 && data[0] == '"' {
+	*s = ""
+	if len(data) > 0 && data[0] == '"' {
 		return json.Unmarshal(data, (*string)(s))
 	}
 	if len(data) > 0 && !strings.ContainsRune("[{n", rune(data[0])) {

@@ -118,7 +118,8 @@ func each(f io.ReaderAt, fn func(b []byte, at int64) error) error {
 				return err
 			}
 		}
-		if at += int64(n); err == io.EOF {
+		at += int64(n)
+		if err == io.EOF {
 			return nil
 		}
 	}

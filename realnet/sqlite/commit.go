@@ -69,7 +69,8 @@ func writeJoined(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
 func flushWAL(tls *libc.TLS, file uintptr) int32 {
 	b, plain := bufferOf(file)
 	offset, n := b.offset, b.n
-	if b.offset, b.n = offset+int64(n), 0; n == 0 {
+	b.offset, b.n = offset+int64(n), 0
+	if n == 0 {
 		return lib.SQLITE_OK
 	}
 	return (*typed[writeMethod](&plain.FxWrite))(tls, file, uintptr(unsafe.Pointer(&b.data)), n, offset)

@@ -26,7 +26,8 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 			return replica.Look{Failed: ending(found)}
 		}
 		before, again := u, damage != nil
-		if damage = found; mend {
+		damage = found
+		if mend {
 			if u, err = s.assess(found); err != nil && !isDamage(err) {
 				return replica.Look{Failed: ending(err)}
 			}

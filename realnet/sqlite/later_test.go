@@ -114,7 +114,8 @@ func TestLaterTablesComeWithTheirFirstRow(t *testing.T) {
 				got += strings.Count(r.Table.Name, "membership")
 				return nil
 			}))
-			if c.must(spool.Close()); got != want {
+			c.must(spool.Close())
+			if got != want {
 				t.Errorf("a snapshot has %d memberships, want %d", got, want)
 			}
 		}
@@ -148,7 +149,8 @@ func BenchmarkRoomMessage(b *testing.B) {
 			for n := 1; b.Loop(); n++ {
 				began := time.Now()
 				c.do(n%chat.MaxMembers, chat.Send{To: chat.General, Body: body})
-				if applying += time.Since(began); len(c.out.Events) != chat.MaxMembers {
+				applying += time.Since(began)
+				if len(c.out.Events) != chat.MaxMembers {
 					b.Fatalf("%d events", len(c.out.Events))
 				}
 				if n%batch == 0 {

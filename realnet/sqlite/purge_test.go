@@ -211,7 +211,8 @@ func marksIn(b []byte) map[int]bool {
 		for _, d := range b[at+1 : at+markSize-1] {
 			n, digits = 10*n+int(d-'0'), digits && '0' <= d && d <= '9'
 		}
-		if b = b[at+1:]; digits {
+		b = b[at+1:]
+		if digits {
 			marks[n] = true
 		}
 	}
@@ -247,7 +248,8 @@ func TestPurgeForgets(t *testing.T) {
 			func() { c.install(3, 50) },
 			func() { c.saves(8, 80); c.reopen(); c.saves(4, 40) },
 		} {
-			if do(); !c.store.Wiped() {
+			do()
+			if !c.store.Wiped() {
 				t.Fatalf("seed %d: the store wants to be rewritten", seed)
 			}
 			c.purge()
@@ -265,7 +267,8 @@ func TestSecureDeleteIsNotEnough(t *testing.T) {
 	c.saves(10, 80)
 	c.must(c.store.Purge(t.Context(), c.applied))
 	left := c.found(c.dead)
-	if t.Logf("%d of %d dead texts are left", len(left), len(c.dead)); len(left) == 0 {
+	t.Logf("%d of %d dead texts are left", len(left), len(c.dead))
+	if len(left) == 0 {
 		t.Fatal("SQLite leaves no copies: is gaps.go still needed?")
 	}
 	c.reopen()
@@ -285,7 +288,8 @@ func TestPurgeShrinks(t *testing.T) {
 			c.saves(6, 0)
 			c.reopen()
 			full := c.size()
-			if c.store.SetWALLimit(10_000); kind == "installed" {
+			c.store.SetWALLimit(10_000)
+			if kind == "installed" {
 				c.install(40, 100)
 			} else {
 				c.saves(40, 100)
@@ -297,7 +301,8 @@ func TestPurgeShrinks(t *testing.T) {
 			if wal := c.disk.Bits("node.db-wal"); c.size() > full/2 || wal > 0 {
 				t.Errorf("%d of %d bytes are left, and %d in the WAL", c.size(), full, wal/8)
 			}
-			if c.reopen(); !c.store.Wiped() {
+			c.reopen()
+			if !c.store.Wiped() {
 				t.Error("after a restart the store wants to be rewritten")
 			}
 		})
@@ -365,7 +370,8 @@ func TestPurgeBesideSaves(t *testing.T) {
 			err = c.store.Purge(t.Context(), 0)
 		})
 		for i := 0; i < 10**purgeSeeds && !isClosed(done); i++ {
-			if c.saves(1, 40); seed%4 == 2 && i == 2 {
+			c.saves(1, 40)
+			if seed%4 == 2 && i == 2 {
 				c.install(1, 40)
 			}
 		}

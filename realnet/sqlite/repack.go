@@ -42,7 +42,8 @@ func (s *Store) repack(ctx context.Context) error {
 	}
 	sparse := s.sparse(pages)
 	err = s.betweenSaves(ctx, func() error {
-		if s.w.shed = 0; sparse {
+		s.w.shed = 0
+		if sparse {
 			s.changes = &changes{}
 		}
 		return nil

@@ -209,7 +209,8 @@ func (r *rewrite) copyChanged(ch changes, read source) error {
 				if err != nil {
 					return err
 				}
-				if effects[i] = (row.Effect{Op: row.Put, Row: now}); !there {
+				effects[i] = (row.Effect{Op: row.Put, Row: now})
+				if !there {
 					effects[i] = row.Effect{Op: row.Delete, Row: key}
 				}
 			}

@@ -172,7 +172,8 @@ func (c *apiCall) inTurn(turns chan struct{}, bytes int, work func() error) erro
 func encodeAnswer(header http.Header, answer object, err error) (status int, text string) {
 	status = http.StatusOK
 	if e, failed := errors.AsType[*apiError](err); failed {
-		if status, answer = e.status, (object{"error": e.word}); e.detail != "" {
+		status, answer = e.status, (object{"error": e.word})
+		if e.detail != "" {
 			answer["response_metadata"] = object{"messages": []string{"[ERROR] " + e.detail}}
 		}
 		if status != http.StatusOK {

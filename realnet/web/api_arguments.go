@@ -62,7 +62,8 @@ func (args apiArguments) addJSON(text []byte) error {
 	}
 	for name, raw := range fields {
 		var value slack.String
-		if _ = value.UnmarshalJSON(raw); raw[0] == '[' || raw[0] == '{' { // it takes all valid JSON
+		_ = value.UnmarshalJSON(raw)
+		if raw[0] == '[' || raw[0] == '{' { // it takes all valid JSON
 			value = slack.String(raw)
 		}
 		args[name] = string(value)

@@ -33,7 +33,8 @@ func (c *apiCall) give(key string, cmd chat.Command, refusal error) (replica.Rep
 		post.Command = cmd
 		return c.ask(post)
 	}
-	if post.CheckOnly = true; key != "" && c.bot != 0 && isFinal(refusal) {
+	post.CheckOnly = true
+	if key != "" && c.bot != 0 && isFinal(refusal) {
 		if r, err := c.ask(post); err != nil || r.Replayed {
 			return r, err
 		}
@@ -110,7 +111,8 @@ func (c *apiCall) draft(channel, textArgument string, fileNames ...string) (d ap
 	}
 	if thread != "" {
 		d.root, err = c.threadRoot(d.in, thread)
-		if d.send.ReplyTo, d.send.Placement = d.root.Seq, chat.InThread; c.args.flag("reply_broadcast") {
+		d.send.ReplyTo, d.send.Placement = d.root.Seq, chat.InThread
+		if c.args.flag("reply_broadcast") {
 			d.send.Placement = chat.InBoth
 		}
 	}

@@ -74,7 +74,8 @@ func (c *apiCall) listConversations() (object, error) {
 			return nil, err
 		}
 		for _, sum := range part.Conversations {
-			if next = fmt.Sprintf("%c%d", list, sum.ID); list == activeRooms {
+			next = fmt.Sprintf("%c%d", list, sum.ID)
+			if list == activeRooms {
 				next = string(list) + sum.Name
 			}
 			kind, _ := apiChannel{Summary: sum}.kind()
@@ -156,7 +157,8 @@ func (c *apiCall) listUsers() (object, error) {
 	}
 	shown, next := []object{}, ""
 	for _, p := range r.People.List {
-		if shown = append(shown, c.showUser(p)); r.People.More {
+		shown = append(shown, c.showUser(p))
+		if r.People.More {
 			next = p.Name
 		}
 	}

@@ -35,7 +35,8 @@ func parseTS(text string) (seconds, millionths uint64, ok bool) {
 
 // read asks for messages of a conversation.
 func (c *apiCall) read(in apiChannel, q replica.History) (*replica.Thread, error) {
-	if q.Conversation = in.ID; in.ID == 0 {
+	q.Conversation = in.ID
+	if in.ID == 0 {
 		return &replica.Thread{}, nil
 	}
 	r, err := c.ask(q)
@@ -179,7 +180,8 @@ func (c *apiCall) history() (object, error) {
 		if err != nil {
 			return nil, err
 		}
-		if next = 0; t.More && t.Messages[0].Seq > s.from {
+		next = 0
+		if t.More && t.Messages[0].Seq > s.from {
 			next = t.Messages[0].Seq
 		}
 		list = slices.DeleteFunc(t.Messages, func(m chat.Message) bool { return m.Seq < s.from || leavesNothing(&m) })
@@ -278,12 +280,14 @@ func (c *apiCall) show(in apiChannel, list ...chat.Message) ([]apiMessage, error
 	shown := make([]apiMessage, len(list))
 	for i := range list {
 		m := &list[i]
-		if shown[i] = c.showMessage(m, func(name string) string { return ids[name] }); m.Placement == chat.InConversation {
+		shown[i] = c.showMessage(m, func(name string) string { return ids[name] })
+		if m.Placement == chat.InConversation {
 			continue
 		}
 		if _, known := dates[m.ReplyTo]; !known {
 			root, err := c.messageAt(in, m.ReplyTo)
-			if dates[m.ReplyTo] = root.Date; err != nil && !isFinal(err) { // a root that the bot may not read has no date
+			dates[m.ReplyTo] = root.Date
+			if err != nil && !isFinal(err) { // a root that the bot may not read has no date
 				return nil, err
 			}
 		}

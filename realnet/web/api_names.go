@@ -135,7 +135,8 @@ func (v botView) among(people []uint64) (apiChannel, error) {
 	names := []string{v.state.ShownName(v.bot)}
 	for _, number := range people {
 		p, ok := v.person(number)
-		if names = append(names, p.Name); !ok {
+		names = append(names, p.Name)
+		if !ok {
 			return apiChannel{}, errNoChannel
 		}
 	}

@@ -316,7 +316,8 @@ func (c *apiCall) events(m chat.Message) ([]apiMessage, error) {
 	}
 	e := &events[0]
 	e.Channel, e.EventTS = c.channelID(in), e.TS
-	if _, e.ChannelType = in.kind(); in.Partner == 0 && chat.Mentions(m.Body, c.botName) {
+	_, e.ChannelType = in.kind()
+	if in.Partner == 0 && chat.Mentions(m.Body, c.botName) {
 		events = append(events, *e)
 		events[1].Type = "app_mention"
 	}
@@ -355,7 +356,8 @@ func (s *botSocket) add(item openItem) {
 func (s *botSocket) advance() {
 	for ; len(s.open) > 0 && !s.open[0].waits; s.open, s.since = s.open[1:], time.Now() {
 		item := s.open[0]
-		if s.hurry = s.hurry || item.toBot; item.envelope != "" {
+		s.hurry = s.hurry || item.toBot
+		if item.envelope != "" {
 			<-s.window
 			continue
 		}

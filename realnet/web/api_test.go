@@ -318,7 +318,8 @@ func TestAPICallTakesEffectOnce(t *testing.T) {
 		for i := range ts {
 			calls.Go(func() { ts[i] = b.at(c, i).keyed(key).ok(method, append(args, "channel", "ops")...).get("ts") })
 		}
-		if calls.Wait(); ts[0] != ts[1] || ts[1] != ts[2] {
+		calls.Wait()
+		if ts[0] != ts[1] || ts[1] != ts[2] {
 			t.Errorf("%s is answered with %q", method, ts)
 		}
 		return ts[0]

@@ -139,7 +139,8 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	gets := func(v *visitor, status int) {
 		t.Helper()
 		for _, path := range []string{f.path(), f.path() + "?download", f.path() + "/preview", f.path() + "/preview?square"} {
-			if v.headers(status, path); status != http.StatusOK {
+			v.headers(status, path)
+			if status != http.StatusOK {
 				contains(t, v.with("If-None-Match", "*").headers(status, path), "no-store", "application/json")
 			}
 		}
@@ -202,7 +203,8 @@ func TestOnlyMediaIsInline(t *testing.T) {
 	} {
 		f := ada.upload(c.name, c.content)
 		headers := ada.headers(http.StatusOK, f.path())
-		if contains(t, headers, append(strings.Split(c.headers, "|"), "nosniff", "default-src 'none'", "; sandbox")...); strings.Contains(headers, "script") {
+		contains(t, headers, append(strings.Split(c.headers, "|"), "nosniff", "default-src 'none'", "; sandbox")...)
+		if strings.Contains(headers, "script") {
 			t.Errorf("%s: %s", c.name, headers)
 		}
 		if c.noPreview != "" {

@@ -181,7 +181,8 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 	only := map[string]string{}
 	for _, one := range all.Tickets {
 		text, _ := json.Marshal(object{"tickets": []ticket{one}})
-		if only[one.Address] = string(text); strings.Contains(fmt.Sprintf("%x", one.Ticket), secret) {
+		only[one.Address] = string(text)
+		if strings.Contains(fmt.Sprintf("%x", one.Ticket), secret) {
 			t.Error("a ticket shows the secret")
 		}
 	}
@@ -190,7 +191,8 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 	n2.with("Origin", "https://n9.chat.test").want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
 	answer, _ := n2.request("POST", "/api/cookie", only["https://n2.chat.test"])
 	cookie := answer.Header.Get("Set-Cookie")
-	if contains(t, cookie, "__Host-parley-", "HttpOnly", "Secure", "SameSite=Strict"); strings.Contains(cookie, secret) || strings.Contains(cookie, "Domain") {
+	contains(t, cookie, "__Host-parley-", "HttpOnly", "Secure", "SameSite=Strict")
+	if strings.Contains(cookie, secret) || strings.Contains(cookie, "Domain") {
 		t.Errorf("the cookie is of use elsewhere: %s", cookie)
 	}
 	d.at(1, "n2.chat.test").want(http.StatusForbidden, "POST", "/api/cookie", only["https://n2.chat.test"])
@@ -219,10 +221,12 @@ func TestTicketsExpire(t *testing.T) {
 	var keys ticketKeys
 	key := keys.rotate()
 	first, second := seal(key, &device{1}), seal(key, &device{1})
-	if keys.rotate(); keys.redeem(first) == nil || keys.redeem(first) != nil || keys.redeem(nil) != nil {
+	keys.rotate()
+	if keys.redeem(first) == nil || keys.redeem(first) != nil || keys.redeem(nil) != nil {
 		t.Error("a ticket of the key before does not work exactly once")
 	}
-	if keys.rotate(); keys.redeem(second) != nil {
+	keys.rotate()
+	if keys.redeem(second) != nil {
 		t.Error("an old ticket works")
 	}
 }

@@ -103,7 +103,8 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *annou
 		d, changed := g.Certificates().Domain()
 		if next := cmp.Or(d, &chat.Domain{}).Name; next != name {
 			stop()
-			if name, stop = next, func() {}; d != nil {
+			name, stop = next, func() {}
+			if d != nil {
 				stop = s.startDomain(ctx, g, d, page)
 			} else {
 				page.set(&page.ofDomain, nil)

@@ -147,7 +147,8 @@ var files = sync.OnceValue(func() map[string]*file {
 	texts["/emoji-keywords.txt"] = emojiKeywords
 	for at, text := range texts {
 		f := newFile(kinds[path.Ext(at)], []byte(text))
-		if byPath[at] = f; f.isText() {
+		byPath[at] = f
+		if f.isText() {
 			var gzipped bytes.Buffer
 			w := gzip.NewWriter(&gzipped)
 			_, _ = w.Write(f.plain)

@@ -24,7 +24,8 @@ func TestJoinModules(t *testing.T) {
 		"shared.js": sharedBegin + "const {n,f} = Object.assign(Shared, (function () { // lib/dom.js\nconst n = 1;\nasync function f() {}\nreturn {n,f}; })());\n" +
 			"const {p} = Object.assign(Shared, (function () { // chat/row.js\n\n\n\nconst p = () => import('./parts/find/find.js');\nreturn {p}; })());\n" + sharedEnd,
 	}
-	if joinModules(sources); !maps.Equal(sources, want) {
+	joinModules(sources)
+	if !maps.Equal(sources, want) {
 		t.Errorf("got %q, want %q", sources, want)
 	}
 }

@@ -21,7 +21,8 @@ var plainFrames = []string{
 func TestUsualFramesArePlain(t *testing.T) {
 	for _, text := range plainFrames {
 		r := plainJSON{rest: []byte(text)}
-		if r.message(nil, clientFrameFields); r.odd || len(r.rest) > 0 {
+		r.message(nil, clientFrameFields)
+		if r.odd || len(r.rest) > 0 {
 			t.Errorf("%s is left to protojson from %q on", text, r.rest)
 		}
 	}

@@ -29,7 +29,8 @@ func TestSecretStaysInItsCookie(t *testing.T) {
 	answer, said := v.request("POST", "/api/session", signup("ada"))
 	contains(t, answer.Header.Get("Set-Cookie"), "HttpOnly", "SameSite=Strict", fmt.Sprintf("parley-%x=", c.Birth.Cluster[:8]))
 	said += v.want(http.StatusOK, "GET", "/api/session", "")
-	if contains(t, said, v.device); strings.Contains(said, answer.Cookies()[0].Value[32:]) {
+	contains(t, said, v.device)
+	if strings.Contains(said, answer.Cookies()[0].Value[32:]) {
 		t.Errorf("the secret is in %s", said)
 	}
 	v.want(http.StatusOK, "DELETE", "/api/session", "")

@@ -16,7 +16,8 @@ func TestSocketSaysNotifyChanged(t *testing.T) {
 	await := func(part string) string {
 		for {
 			_, frame, err := live.Read(live.ctx)
-			if check(t, err); strings.Contains(string(frame), part) {
+			check(t, err)
+			if strings.Contains(string(frame), part) {
 				return string(frame)
 			}
 		}

@@ -28,7 +28,8 @@ const beatEvery = 20 * time.Second
 var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func recycle(b *bytes.Buffer) {
-	if b.Reset(); b.Cap() <= 64<<10 {
+	b.Reset()
+	if b.Cap() <= 64<<10 {
 		frameBuffers.Put(b)
 	}
 }

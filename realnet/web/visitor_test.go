@@ -131,7 +131,8 @@ func (s *testSocket) exchange(frame string) string {
 			Replies []any
 			Error   string
 		}
-		if check(s.t, json.Unmarshal(text, &f)); len(f.Replies) > 0 || f.Error != "" {
+		check(s.t, json.Unmarshal(text, &f))
+		if len(f.Replies) > 0 || f.Error != "" {
 			return string(text)
 		}
 	}

@@ -112,7 +112,8 @@ func (s *Site) takeName() error {
 	if !under || !nameLabels.MatchString(labels) || hasPort && (err != nil || n == 0) {
 		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443", s.cfg.Name, domain)
 	}
-	if s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1); hasPort {
+	s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1)
+	if hasPort {
 		s.ownName = strings.TrimSuffix(fmt.Sprintf("https://%s:%d", host, n), ":443")
 	}
 	return nil
@@ -171,7 +172,8 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	page.set(&page.ofFlags, h)
 	watching.Go(func() { h.rotateTicketKeys(ctx) })
 	g.Logger().Info("chat in a browser", "url", h.page, "listen", l.Addr().String())
-	if l = g.Limit(l, s.isProxy); s.cert != nil {
+	l = g.Limit(l, s.isProxy)
+	if s.cert != nil {
 		l = tls.NewListener(l, s.cert.config())
 	}
 	h.serve(ctx, l)

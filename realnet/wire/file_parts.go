@@ -62,7 +62,8 @@ type Part struct {
 }
 
 func (p *Part) read(data mem.BufferSlice) error {
-	if p.Bytes, p.Err = data.Len(), nil; p.Bytes > p.Most {
+	p.Bytes, p.Err = data.Len(), nil
+	if p.Bytes > p.Most {
 		p.Err = fmt.Errorf("a part of %d bytes, at most %d", p.Bytes, p.Most)
 		return nil
 	}

@@ -136,7 +136,8 @@ func (p *page) runUntil(end int) {
 		if p.search != nil {
 			consider(p.due("searchDue", p.search), p.stepSearch)
 		}
-		if p.now = max(p.now, next.at); next.do == nil {
+		p.now = max(p.now, next.at)
+		if next.do == nil {
 			return
 		}
 		next.do()
@@ -190,7 +191,8 @@ func (p *page) take(found goja.Value) {
 		p.wrong = fmt.Errorf("the page settles for %s, which has no majority", p.current)
 	}
 	p.call("learn", p.memory, sharedName, found)
-	if p.drop(); !p.field(found, "ready").ToBoolean() || !p.field(found, "trusted").ToBoolean() {
+	p.drop()
+	if !p.field(found, "ready").ToBoolean() || !p.field(found, "trusted").ToBoolean() {
 		return
 	}
 	if device := p.cookies[p.current]; device != "ada" {
@@ -259,12 +261,14 @@ func (p *page) frame(ms int, do func()) {
 // ask makes a call. A server without a majority leaves it open.
 func (p *page) ask() {
 	ms, late := p.trips(1), p.failed
-	if p.busySince = p.now; late && p.outage == longFrame {
+	p.busySince = p.now
+	if late && p.outage == longFrame {
 		ms += 12000
 	}
 	if p.outageOf(p.server) != noMajority {
 		p.frame(ms, func() {
-			if p.busySince = never; late {
+			p.busySince = never
+			if late {
 				p.workedAt = min(p.workedAt, p.now)
 			}
 		})
@@ -297,7 +301,8 @@ func (p *page) checkSocket() {
 func (p *page) survive() error {
 	p.runUntil(failsAtMs + p.random.IntN(2000))
 	for !p.open || p.busySince != never {
-		if p.runUntil(p.now + 1000); p.now > 2*failsAtMs || p.wrong != nil {
+		p.runUntil(p.now + 1000)
+		if p.now > 2*failsAtMs || p.wrong != nil {
 			return fmt.Errorf("the page never connects: %v", p.wrong)
 		}
 	}
@@ -305,7 +310,8 @@ func (p *page) survive() error {
 		p.cookies[ownNames[1]] = []string{"ada", "", "eve"}[p.random.IntN(3)]
 	}
 	began := p.now
-	if p.failed = true; p.outage == killed {
+	p.failed = true
+	if p.outage == killed {
 		p.arrive(p.trips(1), nil)
 	}
 	if p.writes || p.outage == longFrame {
@@ -324,7 +330,8 @@ func (p *page) judge(tookMs int) error {
 	} else if p.visible {
 		within = 3600
 	}
-	if within += 15 * p.tripMs; p.proxy {
+	within += 15 * p.tripMs
+	if p.proxy {
 		within += 1600
 	}
 	switch servers := p.field(p.memory, "servers").Export().([]any); {
@@ -363,7 +370,8 @@ func (p *page) signInElsewhere() error {
 	p.call("setDevice", p.memory, sharedName, ownNames[1], "ada")
 	p.cookies[sharedName] = "eve"
 	p.drop()
-	if p.runUntil(2 * failsAtMs); p.wrong == nil && !p.open {
+	p.runUntil(2 * failsAtMs)
+	if p.wrong == nil && !p.open {
 		return fmt.Errorf("the page never connects")
 	}
 	return p.wrong

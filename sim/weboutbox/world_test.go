@@ -241,11 +241,13 @@ func (w *world) deliver(i int, refusal string) {
 		return
 	}
 	a := export[attempt](w, p.sent)
-	if a.Device = p.from.session.Device; a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch ||
+	a.Device = p.from.session.Device
+	if a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch ||
 		a.Call.Anchor != 0 && a.Call.Check != w.checkAt(a.Call.Anchor) {
 		refusal = "E_OTHER_HISTORY"
 	}
-	if p.reply = (&reply{Class: notApplied, Code: refusal}); refusal == "" {
+	p.reply = (&reply{Class: notApplied, Code: refusal})
+	if refusal == "" {
 		*p.reply = w.cluster.apply(a)
 	}
 	p.reply.Epoch, p.reply.Check = w.present.Epoch, w.checkAt(int(p.reply.Index))

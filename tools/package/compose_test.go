@@ -123,7 +123,8 @@ func (e *engine) whole(name string) (cluster string) {
 		must(e.t, json.Unmarshal([]byte(text), &status))
 		cluster = status.ID
 		for _, m := range status.Members {
-			if cluster += " " + m.ID; m.Role != "voter" {
+			cluster += " " + m.ID
+			if m.Role != "voter" {
 				return false
 			}
 		}

@@ -83,7 +83,8 @@ func newEngine(t *testing.T, archive string, composed []byte) *engine {
 	})
 	t.Cleanup(func() {
 		for name := range e.services {
-			if e.stop(name, syscall.SIGKILL); t.Failed() {
+			e.stop(name, syscall.SIGKILL)
+			if t.Failed() {
 				t.Logf("%s said:\n%s", name, e.logs(name))
 			}
 		}

@@ -124,7 +124,8 @@ func TestChangeOfRecipientsKeepsTheLastCopy(t *testing.T) {
 		t.Fatal(missing, err)
 	}
 	delete(m.files, "a-1.backup")
-	if m.mustDecrypt(t, first, "[1 2]"); m.files[nameOf(FolderName, filesOf(1)[0].Key())] != nil {
+	m.mustDecrypt(t, first, "[1 2]")
+	if m.files[nameOf(FolderName, filesOf(1)[0].Key())] != nil {
 		t.Error("an unencrypted copy stays")
 	}
 	if missing, err := backUp(b, "3", Sources{giving("n1", func(string) string { return contentOf(1) })}, 1, 2); len(missing) != 1 || err != nil {

@@ -250,7 +250,8 @@ func (d Folder) spareListed(ctx context.Context, doomed keySet, have listing, re
 				continue
 			}
 			files, err := d.listOf(ctx, e.Name)
-			switch read[e] = true; {
+			read[e] = true
+			switch {
 			case errors.Is(err, fs.ErrNotExist):
 				again = true // it may have a new name
 			case errors.Is(err, ErrNoManifest):
@@ -259,7 +260,8 @@ func (d Folder) spareListed(ctx context.Context, doomed keySet, have listing, re
 				return "", fmt.Errorf("find the files that %s needs: %w", e.Name, err)
 			}
 			for _, f := range files {
-				if delete(doomed, f.Key()); !have.has(f) {
+				delete(doomed, f.Key())
+				if !have.has(f) {
 					lacking[f.ID] = true
 				}
 			}
@@ -383,7 +385,8 @@ func (d Folder) list(ctx context.Context) (listing, error) {
 					l.drafts[key] = append(l.drafts[key], whole)
 				}
 			} else if key, ok := chat.ParseFileKey(path.Base(bare)); ok && bare == nameOf(FolderName, key) {
-				if l.sizes[key] = e.Size; encrypted {
+				l.sizes[key] = e.Size
+				if encrypted {
 					l.encrypted[key] = true
 				}
 			}

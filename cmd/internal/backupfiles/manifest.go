@@ -163,7 +163,8 @@ func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manif
 // backup that is not encrypted.
 func (d Folder) CheckEncrypted(ctx context.Context, name string) (found *Manifest, err error) {
 	err = d.withManifest(ctx, name, func(m *Manifest, all io.Reader) error {
-		if found = m; m == nil {
+		found = m
+		if m == nil {
 			return nil
 		}
 		return m.Compare(ctx, all)

@@ -160,7 +160,8 @@ type remoteReader struct {
 func (r *remoteReader) await(step func() error) error {
 	late := time.AfterFunc(remoteSilence, func() { r.cancel(fmt.Errorf("no answer for %v", remoteSilence)) })
 	err := step()
-	if late.Stop(); err == nil || err == io.EOF || errors.Is(err, fs.ErrNotExist) {
+	late.Stop()
+	if err == nil || err == io.EOF || errors.Is(err, fs.ErrNotExist) {
 		r.source.failing.Store(nil)
 		return err
 	}

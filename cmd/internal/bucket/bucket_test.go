@@ -215,7 +215,8 @@ func TestAbandonedPartsAreDeleted(t *testing.T) {
 		}
 		clock.Advance(12 * time.Hour)
 	}
-	if f.put(t, "x", strings.Repeat("x", 3000)); f.unfinished(t) != 2 {
+	f.put(t, "x", strings.Repeat("x", 3000))
+	if f.unfinished(t) != 2 {
 		t.Errorf("%d unfinished uploads, want the foreign and the young one", f.unfinished(t))
 	}
 }
@@ -321,7 +322,8 @@ func TestCredentialsChangeWithoutRestart(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if f.put(t, "x", "x"); !strings.Contains(signed.Load().(string), "Credential="+id+"/") {
+		f.put(t, "x", "x")
+		if !strings.Contains(signed.Load().(string), "Credential="+id+"/") {
 			t.Errorf("signed with %s, want %s", signed.Load(), id)
 		}
 	}

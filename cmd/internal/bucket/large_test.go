@@ -60,7 +60,8 @@ func TestGibibyteNeedsLittleMemory(t *testing.T) {
 		err := move()
 		runtime.ReadMemStats(&after)
 		allocated := float64(after.TotalAlloc-before.TotalAlloc) / 1e6
-		if t.Logf("%s: %.1f MB", name, allocated); moved.Swap(0) != size || err != nil || allocated >= 32 {
+		t.Logf("%s: %.1f MB", name, allocated)
+		if moved.Swap(0) != size || err != nil || allocated >= 32 {
 			t.Errorf("%s: not all bytes have moved, or it took too much memory: %v", name, err)
 		}
 	}

@@ -169,7 +169,8 @@ type filling struct{ rest []byte }
 
 func (f *filling) Write(p []byte) (int, error) {
 	n := copy(f.rest, p)
-	if f.rest = f.rest[n:]; n < len(p) {
+	f.rest = f.rest[n:]
+	if n < len(p) {
 		return n, errors.New("it is longer than its size")
 	}
 	return n, nil

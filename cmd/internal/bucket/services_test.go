@@ -70,7 +70,8 @@ func TestSlowDownIsWaitedOut(t *testing.T) {
 			until := time.Now().Add(busy)
 			b := offline(t, "http://127.0.0.1:1/chat?region=test", func(*http.Request) (*http.Response, error) {
 				w := httptest.NewRecorder()
-				if w.Header().Set("ETag", "x"); time.Now().Before(until) {
+				w.Header().Set("ETag", "x")
+				if time.Now().Before(until) {
 					w.WriteHeader(http.StatusServiceUnavailable)
 					fmt.Fprint(w, "<Error><Code>SlowDown</Code></Error>")
 				}
@@ -91,7 +92,8 @@ func TestRequestsKeepTheHost(t *testing.T) {
 			asked = r.URL.Host
 			return nil, errNotS3
 		})
-		if _, _ = b.List(t.Context(), ""); strings.TrimPrefix(asked, c[1]+".") != host {
+		_, _ = b.List(t.Context(), "")
+		if strings.TrimPrefix(asked, c[1]+".") != host {
 			t.Errorf("%s: it asks %s", host, asked)
 		}
 	}

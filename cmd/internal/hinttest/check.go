@@ -133,7 +133,8 @@ func (p Program) commandFaults(words []string, form Form) (faults []string) {
 			if flag == nil {
 				return fault("has no flag %s", name)
 			}
-			switch c.flags = append(c.flags, flag.Name); {
+			c.flags = append(c.flags, flag.Name)
+			switch {
 			case valued || flag.NoOptDefVal != "":
 			case len(words) > 1 && !flagWord.MatchString(words[1]) && (literal || argument.MatchString(words[1]) || words[1] == "off"):
 				words = words[1:]

@@ -107,7 +107,8 @@ func isHelp(n ast.Node) bool {
 	case *ast.ValueSpec:
 		name = n.Names[0]
 	case *ast.CallExpr:
-		if name = n.Fun; len(n.Args) < 3 {
+		name = n.Fun
+		if len(n.Args) < 3 {
 			return false
 		}
 	}

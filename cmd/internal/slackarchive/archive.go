@@ -160,7 +160,8 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 		if err := checkEntry(f, size); err != nil {
 			return nil, err
 		}
-		if packed += f.CompressedSize64; path.Ext(name) == ".json" {
+		packed += f.CompressedSize64
+		if path.Ext(name) == ".json" {
 			json += f.UncompressedSize64
 		}
 		if packed > uint64(size) || json > smallJSON+maxExpansion*uint64(size) {

@@ -67,7 +67,8 @@ func (c *Cursor) Read(b []byte) (int, error) {
 		b = b[:min(int64(len(b)), c.limit-c.at)]
 	}
 	n, err := c.text.Read(b)
-	if c.at += int64(n); err != nil && err != io.EOF {
+	c.at += int64(n)
+	if err != nil && err != io.EOF {
 		c.failed = err
 	}
 	return n, err

@@ -42,7 +42,8 @@ func (f *File) Messages(each func(m *Message, record []byte, at Place) error) er
 func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, _ error) {
 	buffer := smallTexts.Get().(*bytes.Buffer)
 	defer smallTexts.Put(buffer)
-	if buffer.Reset(); !f.readSmall(buffer) {
+	buffer.Reset()
+	if !f.readSmall(buffer) {
 		return 0, errNeedsRecords
 	}
 	text := buffer.Bytes()

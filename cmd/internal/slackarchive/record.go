@@ -240,7 +240,8 @@ func (s String) Time() int64 {
 	}
 	ns := int64(seconds)
 	for i := range 9 {
-		if ns *= 10; i < len(fraction) {
+		ns *= 10
+		if i < len(fraction) {
 			ns += int64(fraction[i] - '0')
 		}
 	}

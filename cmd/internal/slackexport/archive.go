@@ -124,7 +124,8 @@ func (f *tempFile) rewind() error {
 }
 
 func (f *tempFile) remove() {
-	if _ = f.Close(); f.hasName { // nothing in it is needed
+	_ = f.Close()
+	if f.hasName { // nothing in it is needed
 		_ = os.Remove(f.Name())
 	}
 }

@@ -66,7 +66,8 @@ func (s Summary) String() string {
 	add(s.Groups, "group", false)
 	add(s.Direct, "direct conversation", false)
 	add(s.Messages, "message", true)
-	if add(s.Files, "file", true); s.Files > 0 {
+	add(s.Files, "file", true)
+	if s.Files > 0 {
 		parts[len(parts)-1] += " (" + humanize.IBytes(uint64(s.FileBytes)) + ")"
 	}
 	return strings.Join(parts, ", ")

@@ -73,7 +73,8 @@ func (a *amendment) apply() error {
 	switch text := a.want.parts[0].text; {
 	case head.spare: // its text may be that of another record
 	case revised:
-		if t.tally.revised = append(t.tally.revised, a.e.ts); newText {
+		t.tally.revised = append(t.tally.revised, a.e.ts)
+		if newText {
 			t.tally.editedTwice, newText = t.tally.editedTwice+1, false
 		}
 	case newText:
@@ -81,7 +82,8 @@ func (a *amendment) apply() error {
 	case a.e.edited == head.note.edited && len(a.have) == 1 && a.e.sum == sumOf(text) && !sameText(textIn(head.Body), textIn(text)):
 		t.tally.otherTexts++
 	}
-	if a.note.ts, a.note.parts = a.e.ts, len(a.have); newText || !revised && (last.note.parts > len(a.have) && last.note.edited == a.e.edited || a.mayBeCut(last)) {
+	a.note.ts, a.note.parts = a.e.ts, len(a.have)
+	if newText || !revised && (last.note.parts > len(a.have) && last.note.edited == a.e.edited || a.mayBeCut(last)) {
 		a.note.parts = max(len(a.have), len(a.want.parts))
 	}
 	files := a.placeFiles(revised)
@@ -168,7 +170,8 @@ func (a *amendment) addPart(i int, files []*file, note string) error {
 
 // attachToRoot gives a reply its root. If an earlier export has made that a reply itself, it is only quoted.
 func attachToRoot(reply *chat.ImportMessage, root chat.ImportBasis) {
-	if reply.Late.Basis = root; root.Message.Placement != chat.InConversation {
+	reply.Late.Basis = root
+	if root.Message.Placement != chat.InConversation {
 		reply.Root, reply.Quote, reply.Placement, reply.EndsThread = 0, reply.Root, chat.InConversation, false
 	}
 }
@@ -283,10 +286,12 @@ func (a *amendment) mergeAttached(step *chat.ImportMessage) {
 	if a.want.lostReactions == 0 { // else the export does not list all
 		step.Late.Withdrawn = reactionsWhere(m.Reactions, func(sum uint32, _ chat.UID) bool { return isGone(sum) })
 	}
-	if step.Late.Unpins = m.PinnedBy != 0 && isGone(pinSum); a.want.PinnedBy != 0 && isNew(pinSum, true) {
+	step.Late.Unpins = m.PinnedBy != 0 && isGone(pinSum)
+	if a.want.PinnedBy != 0 && isNew(pinSum, true) {
 		step.PinnedBy = a.want.PinnedBy
 	}
-	if a.t.tally.doubted += doubted; doubted == 0 {
+	a.t.tally.doubted += doubted
+	if doubted == 0 {
 		a.note.flags, a.note.attached, a.note.given = a.note.flags&^noteNoBasis, a.e.attached, wanted
 	}
 }

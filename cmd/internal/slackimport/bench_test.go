@@ -45,7 +45,8 @@ func BenchmarkFirstPass(b *testing.B) {
 			b.Fatal(err)
 		}
 		_, err = Read(b.Context(), archive)
-		if archive.Close(); err != nil {
+		archive.Close()
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

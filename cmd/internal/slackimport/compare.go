@@ -132,7 +132,8 @@ func (b *builder) compare(t *target) error {
 func (c *comparison) begin() (ordinals []uint64) {
 	t := c.t
 	anew := t.compared == nil || t.compared.expired != t.now.Expired
-	if t.tally = (tally{}); anew {
+	t.tally = (tally{})
+	if anew {
 		t.compared = &compared{through: t.now.Expired, expired: t.now.Expired, expiredMs: max(c.last/1e6, t.now.Newest)}
 	}
 	for i := range t.entries {
@@ -171,7 +172,8 @@ func (c *comparison) take(read *chat.ImportedMessage) {
 
 // guessNote fills in what can be known of a message without a note. Its export had all edits from before its last message.
 func (c *comparison) guessNote(m *stored) *stored {
-	if m.note.parts = 1; m.Ordinal <= c.t.note.Unnoted {
+	m.note.parts = 1
+	if m.Ordinal <= c.t.note.Unnoted {
 		m.note.flags = noteNoBasis
 	}
 	if m.Basis.Unsent && !m.Basis.Revised && m.Basis.Message.Date < c.first/1e6 {
@@ -237,7 +239,8 @@ func (c *comparison) assign(i int, m *stored) {
 }
 
 func (e *entry) found(as presence, m *stored) {
-	if e.presence, e.seq = as, uint32(m.Ordinal); m.Basis.Unsent && !m.Basis.Revised {
+	e.presence, e.seq = as, uint32(m.Ordinal)
+	if m.Basis.Unsent && !m.Basis.Revised {
 		e.flags |= hasStandIn
 	}
 }

@@ -62,7 +62,8 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 	if sameParts && !head.Edited && !bool(record.Edited.Is) { // Slack has only added a link preview
 		return nil
 	}
-	if want.Author = was.Author; was.Placement != chat.InConversation {
+	want.Author = was.Author
+	if was.Placement != chat.InConversation {
 		want.Root = head.Ordinal // the thread's root is not known, so further parts quote the reply: see attachToRoot
 	}
 	a := amendment{comparison: c, e: &edited, have: have, want: want, note: head.note}

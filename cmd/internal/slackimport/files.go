@@ -62,7 +62,8 @@ func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text s
 			text = strings.TrimPrefix(text+"\n["+inLabel.Replace(f.name)+"]("+link+")", "\n")
 			continue
 		}
-		if b.findSource(f, shared); b.failures[f.key] != "" {
+		b.findSource(f, shared)
+		if b.failures[f.key] != "" {
 			f.fail(b.failures[f.key])
 		}
 		files = append(files, f)
@@ -204,7 +205,8 @@ func (b *builder) count(t *target, want *converted) {
 }
 
 func (t *tally) leaveOut(f *file) {
-	if t.files.Unavailable++; f.failure != "" {
+	t.files.Unavailable++
+	if f.failure != "" {
 		t.leftOut = append(t.leftOut, f)
 	} else if f.hidden {
 		t.hiddenFiles++
@@ -256,7 +258,8 @@ func (s *fileStore) attach(ctx context.Context, b batch) error {
 				s.failed = append(s.failed, f)
 			}
 		}
-		if b.list[i].Files = chat.FileIDsOf(ids...); !b.list[i].Late.Amends {
+		b.list[i].Files = chat.FileIDsOf(ids...)
+		if !b.list[i].Late.Amends {
 			b.list[i].Body = withLines(b.list[i].Body, b.files[i], func(f *file) bool { return f.id != 0 })
 		}
 	}
@@ -284,7 +287,8 @@ func (s *fileStore) store(ctx context.Context, f *file) (err error) {
 	ctx, stop := context.WithTimeout(ctx, downloadTime)
 	defer stop()
 	stored, err := s.to.Upload(ctx, f.key, f.name, size, body)
-	if f.id = stored.ID; err != nil {
+	f.id = stored.ID
+	if err != nil {
 		return fmt.Errorf("store the file %q: %w", f.name, err)
 	}
 	return nil

@@ -126,7 +126,8 @@ func (r *run) readSite() (site chat.ImportSite, err error) {
 	if site, err = r.to.Site(ctx); err != nil {
 		return site, err
 	}
-	if r.storeMayLag = true; site.Level < chat.Upkeep {
+	r.storeMayLag = true
+	if site.Level < chat.Upkeep {
 		if err = r.awaitStore(); errors.Is(err, errors.ErrUnsupported) {
 			return site, nil
 		}
@@ -228,7 +229,8 @@ func (r *run) makeAccounts() error {
 			if err == nil {
 				err = r.handOver(who)
 			}
-			if line.Add(1); err != nil {
+			line.Add(1)
+			if err != nil {
 				return fmt.Errorf("make the account %s: %w", who.name, err)
 			}
 		}
@@ -322,7 +324,8 @@ func (r *run) openUpdate() error {
 	}
 	if slices.ContainsFunc(r.targets, func(t *target) bool { return t.continued }) {
 		did, err := r.operate(chat.UpdateImport{})
-		if r.update, r.steps = did.Seq, 0; err == nil {
+		r.update, r.steps = did.Seq, 0
+		if err == nil {
 			err = r.refresh()
 		}
 		if err != nil {
@@ -336,7 +339,8 @@ func (r *run) eachUnfinished(what string, do func(*target) error) error {
 	line := progress.From(r.ctx)
 	defer line.Start(what, int64(len(r.targets)), progress.Items)()
 	for _, t := range r.targets {
-		if line.Add(1); t.earlier.Done {
+		line.Add(1)
+		if t.earlier.Done {
 			continue
 		}
 		if err := do(t); err != nil {
@@ -353,7 +357,8 @@ func (r *run) begin(t *target) error {
 			cmd.Pair = [2]chat.UID{t.members[0].uid, t.members[len(t.members)-1].uid}
 		}
 		did, err := r.operate(cmd)
-		if t.id = did.Conversation; err != nil {
+		t.id = did.Conversation
+		if err != nil {
 			return err
 		}
 	}

@@ -139,7 +139,8 @@ func TestKilledAfterEveryStep(t *testing.T) {
 		c.stepsLeft = steps
 		got, err := c.try(awkward, Options{})
 		if errors.Is(err, errKilled) {
-			if steps++; before != fmt.Sprint(c.s.ImportSite()) {
+			steps++
+			if before != fmt.Sprint(c.s.ImportSite()) {
 				steps = 2 // the record of the import, and one more
 			}
 			continue
@@ -353,7 +354,8 @@ func FuzzSplit(f *testing.F) {
 			for _, f := range p.files {
 				body, n = chat.WithFiles(body, f.name), n-1
 			}
-			if joined += p.text; len(body) > most || len(p.files) > chat.MaxFiles || !utf8.ValidString(body) {
+			joined += p.text
+			if len(body) > most || len(p.files) > chat.MaxFiles || !utf8.ValidString(body) {
 				t.Errorf("the part %q does not fit %d", body, most)
 			}
 		}

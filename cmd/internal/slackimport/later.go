@@ -107,13 +107,15 @@ func (p *plan) continueTargets(c *conversation) error {
 	all := []*target{main}
 	for n := 2; ; n++ {
 		t := p.newTarget(c, fmt.Sprint("+", n))
-		if t.later = true; t.id != 0 {
+		t.later = true
+		if t.id != 0 {
 			all = append(all, t)
 		} else if !p.wasDeleted(t) {
 			break
 		}
 	}
-	if main.entries, c.entries = c.entries, nil; len(all) > 1 {
+	main.entries, c.entries = c.entries, nil
+	if len(all) > 1 {
 		spread(all)
 	}
 	for suffix := "+matched"; p.hasFormer(main); suffix += "+" {

@@ -125,11 +125,13 @@ func TestAccessFollowsTheLaterExport(t *testing.T) {
 		before := c.index
 		_, err := c.try(later, Options{Confirm: func(q Question) error { return errors.New(fmt.Sprint(q)) }})
 		planned := c.runs((*Export).DryRun, later, Options{})
-		if wantAll(t, fmt.Sprint(err), "can also be read by eve true"); c.index != before {
+		wantAll(t, fmt.Sprint(err), "can also be read by eve true")
+		if c.index != before {
 			t.Error("a refusal or a dry run has changed something")
 		}
 		r := c.imports(later, Options{})
-		if planned.Verified = true; r.Accounts[1].Unclaimed || !cmp.Equal(planned, r) {
+		planned.Verified = true
+		if r.Accounts[1].Unclaimed || !cmp.Equal(planned, r) {
 			t.Errorf("%+v\n%s", r.Accounts, cmp.Diff(planned, r))
 		}
 		after := c.shown()
@@ -181,7 +183,8 @@ func TestChannelOfAnOlderExportNeedsAYes(t *testing.T) {
 		before := c.index
 		_, err := c.try(older, refuse)
 		wantAll(t, fmt.Sprint(err), "#pay comes from this older export as a public room", "#board gets its members", " true}")
-		if wantNone(t, fmt.Sprint(err), "#ops"); c.index != before {
+		wantNone(t, fmt.Sprint(err), "#ops")
+		if c.index != before {
 			t.Error("a refusal has changed something")
 		}
 		wantAll(t, c.imports(older, Options{}).shown(), "#pay comes from")

@@ -97,7 +97,8 @@ func (b *builder) addAll() error {
 	defer line.Start(what, int64(len(order)), progress.Items)()
 	err := b.reread(b.targets, order, windowBytes, func(t *target, e *entry, m *slackarchive.Message) error {
 		line.Add(1)
-		if done++; b.Progress != nil && len(b.batch.list) == 1 {
+		done++
+		if b.Progress != nil && len(b.batch.list) == 1 {
 			b.Progress(done, len(order))
 		}
 		return cmp.Or(b.add(t, e, m), b.ctx.Err())
@@ -154,10 +155,12 @@ func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 		if !t.earlier.Done && msg.Seq == t.earlier.Messages && msg.Mark != t.earlier.Mark {
 			return t.differs()
 		}
-		if note.part = i; note.ts != 0 {
+		note.part = i
+		if note.ts != 0 {
 			msg.Note, note.given = note.encode(), nil
 		}
-		if attachToRoot(&msg, t.roots[msg.Root]); !isThere(msg.Seq) {
+		attachToRoot(&msg, t.roots[msg.Root])
+		if !isThere(msg.Seq) {
 			if err := b.append(t, msg, part.files); err != nil {
 				return err
 			}

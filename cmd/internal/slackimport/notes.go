@@ -44,7 +44,8 @@ func decodeNote(text string) messageNote {
 	rest := []byte(text)
 	next := func() uint64 {
 		v, size := binary.Uvarint(rest)
-		if rest = rest[max(size, 0):]; size <= 0 {
+		rest = rest[max(size, 0):]
+		if size <= 0 {
 			rest = nil
 		}
 		return v

@@ -132,7 +132,8 @@ func (p *plan) takeSite(site chat.ImportSite) {
 		p.living[a.UID] = a
 	}
 	for _, a := range site.Accounts {
-		if p.labels[a.UID] = a.Role == chat.AsLabel; a.Erased {
+		p.labels[a.UID] = a.Role == chat.AsLabel
+		if a.Erased {
 			p.erased[a.UID] = true
 		}
 	}
@@ -300,7 +301,8 @@ func (p *plan) planKinds() {
 	for _, t := range p.targets {
 		var hasLabel bool
 		t.keepKind()
-		if t.members, hasLabel = p.membersOf(t); t.kind > group {
+		t.members, hasLabel = p.membersOf(t)
+		if t.kind > group {
 			continue
 		}
 		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
@@ -391,7 +393,8 @@ func (p *plan) planNames() {
 	generalIsFree := p.site.EmptyGeneral || !p.roomNames.has(chat.General)
 	p.roomNames.take(chat.General)
 	for _, t := range p.targets {
-		if t.wanted = t.wantedName(); t.earlier.Done && chat.IsRoom(t.earlier.Name) {
+		t.wanted = t.wantedName()
+		if t.earlier.Done && chat.IsRoom(t.earlier.Name) {
 			t.name = t.earlier.Name
 			if !t.sharesName() {
 				generalIsFree = generalIsFree && chat.Key(t.name) != chat.General

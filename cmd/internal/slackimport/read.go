@@ -96,7 +96,8 @@ func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }
 func (e *entry) hasPlace() bool { return !e.is(isMissing) || e.is(hasEditRecord) }
 
 func (e *entry) setEdited(ns int64) {
-	if e.edited = undatedEdit; unlessFuture(ns) != 0 && ns != e.ts {
+	e.edited = undatedEdit
+	if unlessFuture(ns) != 0 && ns != e.ts {
 		e.edited = max(uint32(ns/1e9), undatedEdit+1)
 	}
 }
@@ -248,7 +249,8 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 			if m.Subtype == "message_changed" {
 				c.indexEdit(m, number)
 			}
-			if shown = m.at.Offset; x.skips(c, m.Message) {
+			shown = m.at.Offset
+			if x.skips(c, m.Message) {
 				continue
 			}
 			if m.garbled {
@@ -257,7 +259,8 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 			e := x.entryOf(m.Message)
 			e.day, e.offset, e.size = number, m.at.Offset, m.at.Size
 			c.summarize(&e, m.Message)
-			if c.entries = append(c.entries, e); !e.is(needsRecord) {
+			c.entries = append(c.entries, e)
+			if !e.is(needsRecord) {
 				continue
 			}
 			if err := x.checkUploads(m.Message, shared); err != nil {
@@ -265,7 +268,8 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *decodedDay, 
 			}
 		}
 	}
-	if line.Add(day.Size - shown); garbled > 0 {
+	line.Add(day.Size - shown)
+	if garbled > 0 {
 		x.report.adapt("text", "%q is not UTF-8: some characters become \uFFFD in %s", day.Name, overview.Count(garbled, "message"))
 	}
 	return day.err
@@ -300,7 +304,8 @@ func (c *conversation) summarize(e *entry, m *slackarchive.Message) {
 		for _, id := range r.Is.Users {
 			e.attached += sumOf(fmt.Sprint(sumOf(string(r.Is.Name + " " + id)))) // twice, or the sums of swapped reactions could add up alike
 		}
-		if reactions += len(r.Is.Users); r.Is.Count.Number() > int64(len(r.Is.Users)) || r.Is.Name == "" || slices.Contains(r.Is.Users, "") {
+		reactions += len(r.Is.Users)
+		if r.Is.Count.Number() > int64(len(r.Is.Users)) || r.Is.Name == "" || slices.Contains(r.Is.Users, "") {
 			e.flags |= needsRecord
 		}
 	}
@@ -381,7 +386,8 @@ func (x *Export) sort(c *conversation) {
 			x.report.skip(duplicate)
 			continue
 		}
-		if kept = append(kept, e); e.is(isTombstone) {
+		kept = append(kept, e)
+		if e.is(isTombstone) {
 			roots[e.ts] = false
 		} else if _, ok := roots[e.thread]; ok {
 			roots[e.thread] = true

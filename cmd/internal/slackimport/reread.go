@@ -79,7 +79,8 @@ func (p *plan) reread(targets []*target, order []ref, window int, visit func(*ta
 		for i, raw := range records {
 			e, m := r.entryAt(order[i]), &slackarchive.Message{}
 			if e.hasPlace() {
-				if m, err = slackarchive.Decode[slackarchive.Message](raw); e.is(hasEditRecord) {
+				m, err = slackarchive.Decode[slackarchive.Message](raw)
+				if e.is(hasEditRecord) {
 					m = m.Changed()
 				}
 				if err != nil || m.TS.Time() != e.ts {

@@ -75,7 +75,8 @@ func (h history) export(from, to int, stateAt func(i int) int, hasFiles func(i i
 			}
 		}
 		for n := range m.files {
-			if files = append(files, fmt.Sprintf(`{"id":"F%d%d","name":"f%[2]d"}`, i, n)); hasFiles(i) {
+			files = append(files, fmt.Sprintf(`{"id":"F%d%d","name":"f%[2]d"}`, i, n))
+			if hasFiles(i) {
 				x[fmt.Sprintf("__uploads/F%d%d/f", i, n)] = fmt.Sprint(i, n)
 			}
 		}
@@ -156,7 +157,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 	var exports []export
 	var numbers map[string][]uint64
 	for from, to, unnoted := 0, -1, -1; to < 100; {
-		if to = min(to+1+r.IntN(50), 100); level == chat.Teams && len(exports) == 0 {
+		to = min(to+1+r.IntN(50), 100)
+		if level == chat.Teams && len(exports) == 0 {
 			unnoted = to
 		}
 		from = h.withAmbiguousRoots(from, to, unnoted)
@@ -165,7 +167,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 		x := h.export(from, to, func(i int) int { seenAt[i] = to; return to }, func(i int) bool { hadFiles[i] = hadFiles[i] || withFiles; return withFiles })
 		for runs, err := 0, errKilled; err != nil && !(abandoned && runs > 2); runs++ {
 			c.stepsLeft = r.IntN(20) + runs
-			if c.meanwhile = nil; len(numbers["#ops"]) > 0 {
+			c.meanwhile = nil
+			if len(numbers["#ops"]) > 0 {
 				write := chat.Send{To: "#ops", Body: ownText}
 				if level > chat.Teams {
 					write.ReplyTo, write.Placement = 1, chat.InThread
@@ -182,7 +185,8 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 				t.Fatalf("the numbers in %s were %v, and are %v", name, before, now[name])
 			}
 		}
-		if exports, numbers = append(exports, x), now; !abandoned {
+		exports, numbers = append(exports, x), now
+		if !abandoned {
 			from = []int{0, r.IntN(to + 1), to + 1}[r.IntN(3)]
 		}
 		c.apply(0, chat.Raise{Level: chat.NewestLevel})

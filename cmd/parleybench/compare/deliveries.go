@@ -260,7 +260,8 @@ func deliveriesRow(steps []day.Step) string {
 			lowest, next = s.Rate, gauge.Thousands(s.Rate)+": "+verdict(s)
 		}
 		if s.Rate == day.FirstRate {
-			if first = gauge.Digits(s.Latency.P99) + " ms"; s.Missing != 0 || s.Overloaded {
+			first = gauge.Digits(s.Latency.P99) + " ms"
+			if s.Missing != 0 || s.Overloaded {
 				first = verdict(s)
 			}
 		}

@@ -147,7 +147,8 @@ func (s *Store) list(ctx context.Context, durable bool) (all []Copy, failed erro
 				found, err = nil, unsynced
 			}
 		}
-		if all = append(all, found...); failed == nil && !errors.Is(err, fs.ErrNotExist) {
+		all = append(all, found...)
+		if failed == nil && !errors.Is(err, fs.ErrNotExist) {
 			failed = err
 		}
 	}

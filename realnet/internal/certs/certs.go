@@ -109,7 +109,8 @@ func (c *Cluster) Describe(status *wire.StatusReply) {
 		status.Domain = &wire.DomainStatus{Name: asked.Name}
 	}
 	if r := c.report.Load(); r != nil {
-		if status.Certificates = r.certificates; status.Domain != nil {
+		status.Certificates = r.certificates
+		if status.Domain != nil {
 			status.Domain.Records = r.records
 		}
 	}

@@ -122,7 +122,8 @@ func (e evidence) needed(name string) *wire.DNSRecord {
 		}
 	}
 	isWrong := func(ip netip.Addr) bool { return ip.String() == r.GetValue() } // the record is there, and the port is closed
-	if r.State = missing; !e.answers[name].known || slices.ContainsFunc(e.answers[name].ips, isWrong) {
+	r.State = missing
+	if !e.answers[name].known || slices.ContainsFunc(e.answers[name].ips, isWrong) {
 		r.State = unknown
 	}
 	return r
@@ -147,7 +148,8 @@ func (k *Keeper) watchDNS(ctx context.Context) {
 			return
 		}
 		k.dns.Store(f)
-		if next, members = time.Now().Add(checkEvery), len(now.Members); len(f.faults(k.shared))+len(f.faults(k.own)) > 0 {
+		next, members = time.Now().Add(checkEvery), len(now.Members)
+		if len(f.faults(k.shared))+len(f.faults(k.own)) > 0 {
 			next = time.Now().Add(checkAgainEvery)
 		}
 	})
@@ -158,7 +160,8 @@ func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member)
 	names := k.names()
 	for _, m := range members {
 		host, _, _ := net.SplitHostPort(m.Address)
-		if names = append(names, d.ServerName(m.ID), host); m.ID == e.self.ID {
+		names = append(names, d.ServerName(m.ID), host)
+		if m.ID == e.self.ID {
 			e.self = m
 		}
 	}

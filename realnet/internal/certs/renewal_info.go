@@ -99,7 +99,8 @@ func askWindow(ctx context.Context, d *chat.Domain, cert chat.Certificate) (_ wi
 			return err
 		}
 		defer answer.Body.Close()
-		if pause = retryAfter(answer.Header.Get("Retry-After")); answer.StatusCode != http.StatusOK {
+		pause = retryAfter(answer.Header.Get("Retry-After"))
+		if answer.StatusCode != http.StatusOK {
 			return fmt.Errorf("HTTP status %d", answer.StatusCode)
 		}
 		return json.NewDecoder(io.LimitReader(answer.Body, maxChain)).Decode(into)

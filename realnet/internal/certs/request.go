@@ -55,7 +55,8 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 	}
 	c.requested.Store(cmd)
 	for looks := 1; ; looks++ {
-		if c.CatchUp(ctx); ctx.Err() != nil {
+		c.CatchUp(ctx)
+		if ctx.Err() != nil {
 			return
 		}
 		now, _ := c.Look(ctx)

@@ -303,7 +303,8 @@ func TestPreviewIsMadeOnce(t *testing.T) {
 		for range 10 {
 			asking.Go(func() { _, _ = Preview(t.Context(), f, int64(len(data)), Square) })
 		}
-		if asking.Wait(); f.keeps.Load() != 1 {
+		asking.Wait()
+		if f.keeps.Load() != 1 {
 			t.Errorf("%d previews were made of %d bytes", f.keeps.Load(), len(data))
 		}
 	}

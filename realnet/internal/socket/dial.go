@@ -67,7 +67,8 @@ func dialAny(ctx context.Context, address string, find lookup, dial func(ctx con
 		select {
 		case <-next:
 		case a := <-ended:
-			switch running--; {
+			running--
+			switch {
 			case a.err != nil:
 				first.err = cmp.Or(first.err, a.err)
 			case first.conn != nil:

@@ -107,7 +107,8 @@ func (l *nameListener) bind(ctx context.Context) error {
 }
 
 func (l *nameListener) add(ip netip.Addr, one net.Listener) {
-	if l.bound = append(l.bound, ip); l.addr == nil {
+	l.bound = append(l.bound, ip)
+	if l.addr == nil {
 		l.addr, l.port = one.Addr(), strconv.Itoa(one.Addr().(*net.TCPAddr).Port)
 	}
 	l.running.Go(func() {

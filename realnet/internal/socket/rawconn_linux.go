@@ -103,7 +103,8 @@ func (t *transfer) write(fd uintptr) (done bool) {
 func (t *transfer) call(trap, fd uintptr) {
 	for {
 		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.bytes[t.count])), uintptr(len(t.bytes)-t.count))
-		if t.errno = errno; errno == 0 {
+		t.errno = errno
+		if errno == 0 {
 			t.count += int(n)
 		}
 		if errno != syscall.EINTR {

@@ -50,7 +50,8 @@ func (t *Throttle) slow(now time.Duration) bool { return now-t.began >= 2*t.usua
 func (t *Throttle) Saved(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch t.saving = false; {
+	t.saving = false
+	switch {
 	case t.turn == 0 || t.began > t.turn+atRestAfter:
 		t.usual += (now - t.began - t.usual) / 8
 	case t.slow(now) && now >= t.widened+widenEvery:

@@ -27,7 +27,8 @@ func (c *throttled) gapNow() time.Duration {
 func TestSlowSavesThrottleFiles(t *testing.T) {
 	c := &throttled{now: time.Hour}
 	c.Turn(c.now)
-	if c.save(time.Millisecond); c.gapNow() != 0 {
+	c.save(time.Millisecond)
+	if c.gapNow() != 0 {
 		t.Error("files wait after a fast save")
 	}
 	var gaps []time.Duration
@@ -38,7 +39,8 @@ func TestSlowSavesThrottleFiles(t *testing.T) {
 	if gaps[0] != leastGap || gaps[1] <= gaps[0] || gaps[7] != mostGap {
 		t.Errorf("after slow saves the gaps are %v", gaps)
 	}
-	if c.now += time.Minute; c.gapNow() > time.Microsecond {
+	c.now += time.Minute
+	if c.gapNow() > time.Microsecond {
 		t.Error("files still wait after a minute")
 	}
 }
@@ -50,10 +52,12 @@ func TestThrottleLearnsTheDisk(t *testing.T) {
 		c.save(20 * time.Millisecond)
 	}
 	c.Turn(c.now)
-	if c.save(25 * time.Millisecond); c.gapNow() != 0 || c.SaveIsLate(c.now+time.Second) {
+	c.save(25 * time.Millisecond)
+	if c.gapNow() != 0 || c.SaveIsLate(c.now+time.Second) {
 		t.Error("files wait after a save of the usual time")
 	}
-	if c.Saving(c.now); c.SaveIsLate(c.now+25*time.Millisecond) || !c.SaveIsLate(c.now+60*time.Millisecond) {
+	c.Saving(c.now)
+	if c.SaveIsLate(c.now+25*time.Millisecond) || !c.SaveIsLate(c.now+60*time.Millisecond) {
 		t.Error("a save is to be late after 60 ms, and not after 25")
 	}
 }

@@ -100,7 +100,8 @@ type awaitedConn struct {
 func (c *awaitedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if late := c.late; late != nil {
-		if c.late = nil; !late.Stop() {
+		c.late = nil
+		if !late.Stop() {
 			return 0, c.deadline.missed(net.ErrClosed)
 		}
 		if err == nil {

@@ -92,7 +92,8 @@ func TestHandshakeDeadlineGrows(t *testing.T) {
 			}
 			begin := time.Now()
 			_, err := StartTLS(ctx, conn, "chat.test:1", errors.New("no TLS"), nil)
-			if waited = append(waited, time.Since(begin)/time.Second); err == nil || TimedOut(err) == hangsUp {
+			waited = append(waited, time.Since(begin)/time.Second)
+			if err == nil || TimedOut(err) == hangsUp {
 				t.Errorf("the server hangs up: %t, error: %v", hangsUp, err)
 			}
 		}

@@ -58,7 +58,8 @@ func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask boo
 func (f *Freshness) Answered(now time.Duration, current bool) {
 	f.mu.Lock()
 	waiting := f.waiting
-	if f.waiting = nil; current {
+	f.waiting = nil
+	if current {
 		f.until = now + freshFor
 	}
 	f.mu.Unlock()

@@ -14,7 +14,8 @@ func TestProbeIsAnOrdinaryRead(t *testing.T) {
 	if c, _, err := wire.DecodeCall(w); err != nil || c.Query == nil || c.Stale || !IsProbe(w) {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if w.Device = make([]byte, len(w.Device)); IsProbe(w) {
+	w.Device = make([]byte, len(w.Device))
+	if IsProbe(w) {
 		t.Error("the call of another device is a probe")
 	}
 }

@@ -47,7 +47,8 @@ func CutFilters(text, me string, now time.Time) (Filters, error) {
 	if f.Until != 0 && f.Since >= f.Until {
 		return Filters{}, fmt.Errorf("no day is after %s and before %s: neither filter includes its own day", given["after"], given["before"])
 	}
-	if f.Words = text; end > 0 {
+	f.Words = text
+	if end > 0 {
 		f.Words = strings.Join(strings.Fields(kept+plain[end:]), " ")
 	}
 	return f, nil
@@ -60,11 +61,13 @@ func (f *Filters) set(key, value, me string, now time.Time) error {
 	name, isPerson := strings.CutPrefix(value, "@")
 	switch key {
 	case "from":
-		if f.From = name; name == "" || name[0] == '#' {
+		f.From = name
+		if name == "" || name[0] == '#' {
 			return errors.New("from: needs a person, as in from:@ada or from:me")
 		}
 	case "in":
-		if f.In = name; !isPerson {
+		f.In = name
+		if !isPerson {
 			f.In = "#" + strings.TrimPrefix(name, "#")
 		}
 		if f.In == "" || f.In == "#" {

@@ -263,7 +263,8 @@ func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	tabTo := func(text string) {
 		t.Helper()
 		for i := 0; !value[bool](ada, "document.activeElement.matches('a, button') && document.activeElement.textContent.includes($[0])", text); i++ {
-			if ada.keys("\t"); i == 40 {
+			ada.keys("\t")
+			if i == 40 {
 				t.Fatalf("Tab does not reach %q", text)
 			}
 		}
@@ -309,7 +310,8 @@ func TestAdministrationFiles(t *testing.T) {
 	var asked, failing atomic.Bool
 	f.answer(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "/parts/admin/") {
-			if asked.Store(true); failing.Load() && strings.HasSuffix(r.URL.Path, "/parts/admin/rooms.js") {
+			asked.Store(true)
+			if failing.Load() && strings.HasSuffix(r.URL.Path, "/parts/admin/rooms.js") {
 				badGateway(w, r)
 				return
 			}

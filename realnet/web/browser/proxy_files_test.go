@@ -46,7 +46,8 @@ func TestFilesThroughProxies(t *testing.T) {
 			check(t, json.Unmarshal(c.want(http.StatusOK, upload), &file))
 			for part, want := range map[string][]byte{"bytes=2000000-2000999": data[2_000_000:2_001_000], "bytes=1-": data[1:]} {
 				seek := c.request("GET", "/api/files/"+file.Key, nil)
-				if seek.Header.Set("Range", part); !bytes.Equal(c.want(http.StatusPartialContent, seek), want) {
+				seek.Header.Set("Range", part)
+				if !bytes.Equal(c.want(http.StatusPartialContent, seek), want) {
 					t.Errorf("%s are not those of the file", part)
 				}
 			}

@@ -65,7 +65,8 @@ func sunset() image.Image {
 	m := image.NewRGBA(image.Rect(0, 0, 320, 240))
 	for x := range 320 {
 		for y := range 240 {
-			if m.Set(x, y, color.RGBA{uint8(90 + x/2), uint8(110 + x/4), uint8(220 - x/2), 255}); x > 200+y/8 {
+			m.Set(x, y, color.RGBA{uint8(90 + x/2), uint8(110 + x/4), uint8(220 - x/2), 255})
+			if x > 200+y/8 {
 				m.Set(x, y, color.RGBA{30, 70, 60, 255})
 			}
 		}

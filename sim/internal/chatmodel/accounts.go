@@ -144,7 +144,8 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 		m.observer.Met(coverage.InviteUsed)
 		v.uses.set(m.at.Index, v.uses.now()-1)
 		a.admin.set(m.at.Index, v.admin)
-		if a.guest.set(m.at.Index, v.guest); v.guest {
+		a.guest.set(m.at.Index, v.guest)
+		if v.guest {
 			m.observer.Met(coverage.GuestSignedUp)
 		}
 	}
@@ -204,10 +205,12 @@ func (m *Model) manage(by *Account, name string, do func(*Account)) chat.Result 
 
 func (m *Model) setRole(a *Account, admin, guest bool) {
 	wasGuest := a.guest.now()
-	if a.guest.set(m.at.Index, guest); wasGuest && m.mustLink(a, Now) && m.settings.sessionMax == 0 {
+	a.guest.set(m.at.Index, guest)
+	if wasGuest && m.mustLink(a, Now) && m.settings.sessionMax == 0 {
 		m.restartAges(func(other *Account) bool { return other == a })
 	}
-	if a.admin.set(m.at.Index, admin); !admin {
+	a.admin.set(m.at.Index, admin)
+	if !admin {
 		m.endInvitesOf(a)
 		m.endResets(a, false)
 	}

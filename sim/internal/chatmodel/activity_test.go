@@ -15,10 +15,12 @@ import (
 func TestOutdatedEvidenceFailsAtItsEntry(t *testing.T) {
 	for _, outdated := range []bool{false, true} {
 		l := inPrivateRoom()
-		if l.run(ann, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil); outdated {
+		l.run(ann, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil)
+		if outdated {
 			l.activity = ""
 		}
-		if l.run(bob, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil); outdated {
+		l.run(bob, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil)
+		if outdated {
 			l.want(t, "an outdated activity as evidence", "entry:    8 by bob", "changed:  7 by ann")
 		} else {
 			l.want(t)

@@ -120,7 +120,8 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 	case bearer == nil && len(v.OldNames(Now)) >= maxOldNames:
 		return "", chat.Result{Code: chat.TooManyNames, Label: fmt.Sprint("old-names=", maxOldNames)}
 	}
-	if m.freeName(v, name); lower(name) != v.key.now() {
+	m.freeName(v, name)
+	if lower(name) != v.key.now() {
 		v.oldNames = append(v.oldNames, &oldName{span{since: m.at.Index}, v.Name, v.key.now()})
 	}
 	notice = fmt.Sprintf("renamed the room from %s to %s", v.Name, name)

@@ -130,7 +130,8 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos), LastAdmin: len(admins) == 1 && admins[0] == a,
 		Suspended: a.suspended.at(pos), Deleted: !a.has(pos)}
 	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Active(pos) && v.Member(a, pos) != nil }) {
-		if b.Groups += when(v.IsGroup(), 1); v.ownedBy(a, pos) {
+		b.Groups += when(v.IsGroup(), 1)
+		if v.ownedBy(a, pos) {
 			b.Rooms = append(b.Rooms, m.overview(v, a, pos))
 		}
 	}

@@ -111,7 +111,8 @@ func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result
 		if holder := a.leaseHolder(); holder != nil && holder != d && !c.Takeover {
 			return chat.Result{Code: chat.LoggedInElsewhere, Label: holder.login.now().label, Since: holder.login.now().date}
 		}
-		if m.fence(a, d, c.Label); full {
+		m.fence(a, d, c.Label)
+		if full {
 			m.closeDevice(slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.login.now().epoch, y.login.now().epoch) }), 0)
 		}
 	}
@@ -187,7 +188,8 @@ func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 
 // renew notes that a device is in use.
 func (m *Model) renew(d *Device) {
-	if d.leaseEnd = m.at.Time + m.settings.lease; m.at.Time-d.seen >= m.seenEvery() {
+	d.leaseEnd = m.at.Time + m.settings.lease
+	if m.at.Time-d.seen >= m.seenEvery() {
 		d.seen = m.at.Time
 	}
 }

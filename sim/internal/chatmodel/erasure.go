@@ -155,7 +155,8 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 	case a.Lives():
 		r = m.deleteAccount(a)
 	}
-	if r.UID = a.UID; !a.Erased(Now) {
+	r.UID = a.UID
+	if !a.Erased(Now) {
 		m.want.action = "erased the account " + a.Name
 		m.eraseAccount(a)
 	}

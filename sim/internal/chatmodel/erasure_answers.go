@@ -143,7 +143,8 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 	m, open := s.model, s.model.openReports(pos)
 	page, more := pageOf(filter(open, func(r *report) bool { return r.since > q.After }), 0, 50, 50)
 	next := uint64(0)
-	if m.metIf(len(page) > 0, coverage.ReportListed); more {
+	m.metIf(len(page) > 0, coverage.ReportListed)
+	if more {
 		next = page[len(page)-1].since
 	}
 	same := func(a, b replica.Report) bool { a.Message.Files = nil; return a == b }
@@ -167,7 +168,8 @@ func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList
 	slices.Reverse(list)
 	page, more := pageOf(list, q.Limit, 100, 500)
 	next := uint64(0)
-	if m.metIf(len(page) > 0, coverage.ActionListed); more {
+	m.metIf(len(page) > 0, coverage.ActionListed)
+	if more {
 		next = page[len(page)-1].Index
 	}
 	return cmp.Or(listsDiffer(got.Actions, page, fields), differ(got.Next, next, fields))

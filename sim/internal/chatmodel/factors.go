@@ -124,7 +124,8 @@ func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 func (m *Model) spendFactor(a *Account, p chat.Proof) {
 	f, added := a.Factors(), Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey, Counter: p.Counter, added: m.at.Date}
 	m.metIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
-	switch f.failures, f.lockedUntil = 0, 0; {
+	f.failures, f.lockedUntil = 0, 0
+	switch {
 	case p.Way == chat.ByCode:
 		f.App.Counter, f.App.used = p.Counter, m.at.Date
 	case p.Way == chat.ByRecoveryCode:

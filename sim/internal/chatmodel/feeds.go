@@ -66,7 +66,8 @@ func (m *Model) tellDirect(v *Conversation, by, to *Account) {
 	if to == by {
 		return
 	}
-	if v.Member(to, Now).fed = seq; !to.Blocks(by, Now) {
+	v.Member(to, Now).fed = seq
+	if !to.Blocks(by, Now) {
 		m.tell(to, v, chat.MessageEvent, seq, seq)
 	}
 }

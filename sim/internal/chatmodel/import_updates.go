@@ -47,7 +47,8 @@ func (msg *Message) isRevised() bool {
 func (v *Conversation) Basis(ordinal uint64) (b chat.ImportBasis) {
 	if msg := v.importedAs(ordinal); msg != nil {
 		b = chat.ImportBasis{Message: msg.Message, Revised: msg.isRevised(), Unsent: msg.At(Now).Body == ""}
-		if b.Message.Body, b.Message.Edited, b.Message.Program = "", 0, false; len(msg.stored) > 0 {
+		b.Message.Body, b.Message.Edited, b.Message.Program = "", 0, false
+		if len(msg.stored) > 0 {
 			b.Activity = msg.stored[len(msg.stored)-1]
 		}
 	}
@@ -150,7 +151,8 @@ func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *ch
 	}
 	msg := m.writeImported(v, author, c, answered.Seq, got)
 	v.late = append(v.late, msg)
-	if m.importActivities(e, v, chat.ImportMessage{Reactions: c.Reactions, PinnedBy: c.PinnedBy}, got); c.Root != 0 {
+	m.importActivities(e, v, chat.ImportMessage{Reactions: c.Reactions, PinnedBy: c.PinnedBy}, got)
+	if c.Root != 0 {
 		m.replyLate(m.presentSubject(answered), msg)
 	}
 	return chat.OK

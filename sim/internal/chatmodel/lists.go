@@ -50,7 +50,8 @@ func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Acco
 		m.listMention(a, msg, false, false)
 	}
 	for _, a := range append(gained, when(anew, kept)...) {
-		if m.listMention(a, msg, true, shared); shared && !slices.Contains(v.mentionedWithMany, a) {
+		m.listMention(a, msg, true, shared)
+		if shared && !slices.Contains(v.mentionedWithMany, a) {
 			a.sharesMentions, v.mentionedWithMany = true, append(v.mentionedWithMany, a)
 		}
 	}
@@ -72,14 +73,16 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 		m.observer.Met(coverage.ManyMentioned)
 	}
 	for _, x := range when(q.Kind == replica.Mentions, a.mentions) {
-		if shrunk = shrunk || x.until != 0; x.has(pos) {
+		shrunk = shrunk || x.until != 0
+		if x.has(pos) {
 			list = append(list, listed{x.of.Index, x.of})
 		}
 	}
 	v, _ := m.Find(a, q.In, pos)
 	for _, f := range when(q.Kind == replica.Files && v != nil, m.files) {
 		if msg := f.Message; msg != nil && msg.Conversation == v.ID && msg.files[0] == f && msg.Index <= pos && msg.Seq >= v.FirstFor(a, pos) {
-			if shrunk = shrunk || f.until != 0; f.has(pos) {
+			shrunk = shrunk || f.until != 0
+			if f.has(pos) {
 				list = append(list, listed{msg.Seq, msg})
 			}
 		}

@@ -102,7 +102,8 @@ func (s *Server) passesOn(t *replica.Typist) {
 }
 
 func (s *Server) pushedTypist(f *subscription, t *replica.Typist, pos uint64) {
-	if s.passesOn(t); !s.model.hearsTyping(f, t, pos) {
+	s.passesOn(t)
+	if !s.model.hearsTyping(f, t, pos) {
 		s.wrongFeed(f, "tells a device who is typing, and it is not to know", pos, s.model.typistText(t), "nothing")
 	}
 	if s.heard != nil {

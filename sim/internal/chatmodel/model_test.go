@@ -36,7 +36,8 @@ func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome))
 	e := chatmodel.Entry{Stamp: chat.Stamp{Index: l.last, Level: chat.Teams}, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
 	e.Evidence.Activity, e.Show = l.activity, l.state.Activity
 	var out chat.Outcome
-	if e.Evidence.Message = &l.said; e.Numbered {
+	e.Evidence.Message = &l.said
+	if e.Numbered {
 		l.state.Apply(e.Stamp, by, cmd, e.Evidence, &out)
 	} else {
 		l.state.ApplyInternal(e.Stamp, cmd, &out)
@@ -44,7 +45,8 @@ func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome))
 	if out.Activity != nil {
 		l.activity = out.Activity.Bytes
 	}
-	if l.said = *cmp.Or(out.Message, &l.said); spoil != nil {
+	l.said = *cmp.Or(out.Message, &l.said)
+	if spoil != nil {
 		spoil(&out)
 	}
 	l.model.Apply(&e, &out)
@@ -91,7 +93,8 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 				l.run(ann, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, nil)
 			}
 			l.run(ann, chat.Edit{In: ops, Seq: 2, Body: "second"}, nil)
-			if l.said.Body, l.said.Edited = chat.ReplacedBody, l.last; showsEdit {
+			l.said.Body, l.said.Edited = chat.ReplacedBody, l.last
+			if showsEdit {
 				l.said.Body = "second"
 			}
 			out := replica.Output{

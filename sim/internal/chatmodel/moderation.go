@@ -193,7 +193,8 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 			by = d.Account.Name
 		}
 		quotes := m.MessageOf(read.Index) != nil && a.Text != m.want.action
-		if m.actions = append(m.actions, a); a.Index != m.at.Index || a.By != by || a.Text == "" || !strings.HasPrefix(a.Text, m.want.action) || quotes {
+		m.actions = append(m.actions, a)
+		if a.Index != m.at.Index || a.By != by || a.Text == "" || !strings.HasPrefix(a.Text, m.want.action) || quotes {
 			wrong(fields(&a))
 		}
 	}

@@ -98,7 +98,8 @@ func (m *Model) setToken(p *Program, hash chat.InviteHash) {
 	if p == nil {
 		return
 	}
-	if p.token.set(m.at.Index, hash); p.hasToken(Now) {
+	p.token.set(m.at.Index, hash)
+	if p.hasToken(Now) {
 		m.tokens = append(m.tokens, hash)
 	}
 }
@@ -204,7 +205,8 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 		return refusal(chat.BadToken)
 	default:
 		m.observer.Met(coverage.BotTokenReplaced)
-		if m.setToken(a.program, c.Hash); a.HasToken(Now) {
+		m.setToken(a.program, c.Hash)
+		if a.HasToken(Now) {
 			m.noteHolder(a.program)
 		}
 		m.resetPassword(a)
@@ -245,7 +247,8 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	if !answerable.Suspended {
 		r = m.spend(spent, int64(len(c.Body))+perMessage, c, func() chat.Result { return m.sendPost(e, p, c) })
 	}
-	if m.metIf(r.Code != chat.OK, coverage.PostRefusedInLog); r.Code != chat.OK {
+	m.metIf(r.Code != chat.OK, coverage.PostRefusedInLog)
+	if r.Code != chat.OK {
 		r.UID = when(outcome.Result.UID != 0, p.Account.UID) // a refusal need not name the program
 		return r
 	}

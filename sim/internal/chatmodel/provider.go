@@ -74,7 +74,8 @@ func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.R
 func (m *Model) setProvider(p chat.Provider) chat.Code {
 	was := m.provider
 	sameClient := p.Issuer == was.Issuer && p.ClientID == was.ClientID
-	if p.Version = was.Version; sameClient {
+	p.Version = was.Version
+	if sameClient {
 		p.Epoch = was.Epoch
 	}
 	if same := fields(&p) == fields(&was); same || !m.settings.passwords {
@@ -263,7 +264,8 @@ func (m *Model) refreshed(c chat.Refreshed) chat.Result {
 	a.endGrants()
 	m.endInvitesOf(a)
 	m.endResets(a, true)
-	if m.at.Date = cmp.Or(c.Date, m.at.Date); first(m.accounts, (*Account).isWarned) == nil {
+	m.at.Date = cmp.Or(c.Date, m.at.Date)
+	if first(m.accounts, (*Account).isWarned) == nil {
 		return chat.Result{}
 	}
 	return m.tellAdministrators(fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+

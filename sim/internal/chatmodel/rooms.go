@@ -234,7 +234,8 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		if refused := m.roomLimit(by, user, v); refused.Code != chat.OK {
 			return refused
 		}
-		if m.olderRooms = m.olderRooms || m.at.Level < chat.Teams; !user.Blocks(by, Now) {
+		m.olderRooms = m.olderRooms || m.at.Level < chat.Teams
+		if !user.Blocks(by, Now) {
 			m.addMember(v, user, when(m.at.Level >= chat.Teams, by))
 			notice = "added " + user.Name
 		}

@@ -215,9 +215,11 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	if r.Code != chat.OK {
 		return r
 	}
-	if r.Label = a.Name; p.Way == chat.ByRescue {
+	r.Label = a.Name
+	if p.Way == chat.ByRescue {
 		m.observer.Met(coverage.Rescued)
-		if m.want.action = "signed in with an operator's rescue link"; m.Unclaimed(a, Now) {
+		m.want.action = "signed in with an operator's rescue link"
+		if m.Unclaimed(a, Now) {
 			m.setCredential(a, false)
 		}
 	}
@@ -239,7 +241,8 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	if r := cmp.Or(m.refuseProof(a, p), refusal(m.tooWeak(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded))); r.Code != chat.OK {
 		return r
 	}
-	if d.proof = m.behind(a, p); !d.hasAge || m.refuseWay(a, p.Way) == chat.OK {
+	d.proof = m.behind(a, p)
+	if !d.hasAge || m.refuseWay(a, p.Way) == chat.OK {
 		d.hasAge, d.signedIn = true, m.at.Time
 	}
 	m.spendProof(a, p)

@@ -103,7 +103,8 @@ func (m *Model) confirmRestore(c chat.ConfirmRestore) {
 
 // setPush changes one of the cluster's settings. Of wrong values, workloads draw only "0s" and "maybe".
 func (m *Model) setPush(c chat.Set) chat.Result {
-	switch m.push.used = true; {
+	m.push.used = true
+	switch {
 	case c.Value == "0s", c.Value == "maybe":
 		return refusal(chat.BadSetting)
 	case c.Name != "push-delay" && m.want.caller != nil:

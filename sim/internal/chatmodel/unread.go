@@ -88,7 +88,8 @@ func (m *Model) passMark(member *Membership, seq uint64) {
 	if member.read >= seq {
 		return
 	}
-	if member.read = seq; member.older > 0 {
+	member.read = seq
+	if member.older > 0 {
 		member.read, member.older = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1), 0
 	}
 	m.recount(member)

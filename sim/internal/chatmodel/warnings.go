@@ -22,7 +22,8 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 	switch somebody := slices.ContainsFunc(m.accounts, (*Account).isWarned); {
 	case c.Text == "" && known:
 		text := m.warnings[i].Text
-		if m.warnings = slices.Concat(m.warnings[:i], m.warnings[i+1:]); somebody {
+		m.warnings = slices.Concat(m.warnings[:i], m.warnings[i+1:])
+		if somebody {
 			return m.tellAdministrators("Resolved: " + text)
 		}
 	case c.Text == "" || known:

@@ -78,7 +78,8 @@ func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Acc
 	if x.Body == "" || person(x.Author).Erased(Now) {
 		return e
 	}
-	if e.Body, e.Edited, e.PinnedBy = x.Body, x.Edited, person(x.PinnedBy).uid(); withFile {
+	e.Body, e.Edited, e.PinnedBy = x.Body, x.Edited, person(x.PinnedBy).uid()
+	if withFile {
 		e.Body += "\n[file: " + x.FileName + "]"
 	} else if x.FileName != "" {
 		e.Body += WithoutFile

@@ -27,7 +27,8 @@ func certificatesChecker() Checker {
 				if !mine {
 					return
 				}
-				if k.Looked(ofCertificates); fault == "" {
+				k.Looked(ofCertificates)
+				if fault == "" {
 					fault = m.differs(k.Ledger.Chat.Domain())
 				}
 				if fault != "" {
@@ -90,7 +91,8 @@ func (m *domainModel) follow(cmd chat.Command, now time.Duration, succeeded bool
 }
 
 func (m *domainModel) set(c chat.SetDomain) {
-	switch m.name = c.Name; {
+	m.name = c.Name
+	switch {
 	case c.Name == "":
 		*m = domainModel{}
 	case c.Directory == "" && m.ca == "":

@@ -153,7 +153,8 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 	if k.found.Failed() {
 		return
 	}
-	if k.explained(s, in, from, to); k.found.Failed() {
+	k.explained(s, in, from, to)
+	if k.found.Failed() {
 		return
 	}
 	for _, id := range to.Voters {
@@ -195,7 +196,8 @@ func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
 func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
 	k.Looked(ofConfiguration)
 	before := k.MembersAt(call.committed)
-	if k.ruledSo(s, call, c, r); r.Class == session.Rejected {
+	k.ruledSo(s, call, c, r)
+	if r.Class == session.Rejected {
 		k.found.Mark(coverage.ChangeRejected, s.Name)
 		return
 	}
@@ -205,7 +207,8 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 		done = ticketIn(at, c.Ticket.Hash) != nil
 	case replica.Join:
 		id := KeyOwner(at, c.Server.Key)
-		if done = id != 0; before.Votes(id) {
+		done = id != 0
+		if before.Votes(id) {
 			k.fail(ofConfiguration, "n%d lets an empty directory join as n%d, which has voted before", s.ID, id)
 		}
 	case replica.Remove:

@@ -93,7 +93,8 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	t.UsedBy = append(t.UsedBy, c.Server.Key)
 	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
 	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) { // a learner makes way at once, and hands on what it came for
-		if newcomer.InsteadOf = old.InsteadOf; old.ID != 0 {
+		newcomer.InsteadOf = old.InsteadOf
+		if old.ID != 0 {
 			removed(to, old.ID)
 		}
 	}
@@ -184,18 +185,21 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 	case to.Server(s.ID).Address != own.Address || to.Server(s.ID).Key != own.Key:
 		want, cause = withAddress(want, s.ID, s.Self), "note its own address"
 	case c == nil || c.Kind == replica.Lead:
-		if want, cause = k.promoted(s, from, to), "promote a learner"; want == nil {
+		want, cause = k.promoted(s, from, to), "promote a learner"
+		if want == nil {
 			return
 		}
 	case c.Kind == replica.Announce && to.Server(sender) != from.Server(sender):
 		want, cause = withAddress(want, sender, c.Server), fmt.Sprintf("note the address of %v", sender)
 	case c.Kind == replica.Announce || !slices.Equal(from.Voters, to.Voters) && c.Kind != replica.Remove:
-		if want, cause = k.promoted(s, from, to), "promote a learner"; want == nil {
+		want, cause = k.promoted(s, from, to), "promote a learner"
+		if want == nil {
 			return
 		}
 	default:
 		r := rule(from, c, dateMs, max(level, k.levelInLog(s)))
-		if want, cause, leavers = r.to, describe.Change(c), leaversOf(c); r.to == nil {
+		want, cause, leavers = r.to, describe.Change(c), leaversOf(c)
+		if r.to == nil {
 			k.fail(ofConfiguration, "n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
 				s.ID, to.Index, cause, from, r.against)
 			return
@@ -208,7 +212,8 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 		}
 		want = viaJoint(from, want)
 	}
-	if want.Index = to.Index; !bytes.Equal(want.Encode(), to.Encode()) {
+	want.Index = to.Index
+	if !bytes.Equal(want.Encode(), to.Encode()) {
 		k.fail(ofConfiguration, "n%d appends another configuration as entry %d than the rules give\nit is to %s\nbefore: %s\nwanted: %s\nappended: %s",
 			s.ID, to.Index, cause, inFull(from), inFull(want), inFull(to))
 	}
@@ -376,7 +381,8 @@ func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *r
 func inFull(c *raft.Members) string {
 	text := fmt.Sprintf("%v, level %d, next %v", c, c.Level, c.Next)
 	for _, s := range c.Servers {
-		if text += fmt.Sprintf("; %v at %q", s.ID, s.Address); s.InsteadOf != 0 {
+		text += fmt.Sprintf("; %v at %q", s.ID, s.Address)
+		if s.InsteadOf != 0 {
 			text += fmt.Sprintf(" instead of %v", s.InsteadOf)
 		}
 	}

@@ -83,11 +83,13 @@ func (k *Checks) statusAgrees(step view.Step) {
 	rowless, mending := f.condemned, f.holes && (st.Mending != "" || f.saving != nil && f.members == nil)
 	f.in = in
 	k.took(s, in, mending)
-	if f.holes = f.holes && st.Mending != ""; st.Mending != "" {
+	f.holes = f.holes && st.Mending != ""
+	if st.Mending != "" {
 		k.mends(s)
 		return
 	}
-	if k.hears(step); !mending {
+	k.hears(step)
+	if !mending {
 		k.compares(s, in)
 	}
 	switch quarantined := st.Quarantine != ""; {
@@ -163,13 +165,15 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 			k.comparisons.forget(s.ID, false)
 			f.compared.told, f.compared.splitAt, f.compared.unsaved = nil, nil, false
 		}
-		if f.saving = nil; s.Out.Save == nil {
+		f.saving = nil
+		if s.Out.Save == nil {
 			f.busySince = 0
 		}
 	}
 	f.scrubbing = f.scrubbing || s.Out.Scrub > 0
 	if save := s.Out.Save; save != nil {
-		if f.saving = save; f.busySince == 0 {
+		f.saving = save
+		if f.busySince == 0 {
 			f.busySince = k.w.LocalTime(s)
 		}
 	}
@@ -224,7 +228,8 @@ func (k *Checks) mended(s *view.Server, save *replica.Save) {
 	k.Looked(ofRepair)
 	was, is := k.facts[s.ID].began, remainsOf(s.Disk)
 	k.facts[s.ID].asideUpTo = is.end.Index
-	if k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name); save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
+	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
+	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
 		k.fail(ofRepair, "n%d has mended its log with a snapshot of a later term, and stays in term %d, whose leader may lack some of that", s.ID, is.hard.Term)
 	}
 	if is.end == was.end || save.Install != nil && is.compact.Index >= was.end.Index {
@@ -243,7 +248,8 @@ func (k *Checks) mended(s *view.Server, save *replica.Save) {
 // lookedOver ends a step, when all checkers have seen it.
 func (k *Checks) lookedOver(s *view.Server) {
 	f := &k.facts[s.ID]
-	if f.applied = s.Status.Applied; s.Status.Mending == "" {
+	f.applied = s.Status.Applied
+	if s.Status.Mending == "" {
 		f.members, f.last = s.InForce(), s.Status.Raft.Last.Index
 	}
 }

@@ -90,7 +90,8 @@ func (k *Checks) votersCommitted(e *raft.Entry) {
 
 // isSafe demands that a stored file is where its row says, as of an entry. f is nil after another checker has failed.
 func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
-	if k.Looked(ofFiles); f == nil {
+	k.Looked(ofFiles)
+	if f == nil {
 		return
 	}
 	key := f.Key()
@@ -196,7 +197,8 @@ func (k *Checks) fileAnswered(a Answer) {
 	case replica.Upload:
 		k.found.Mark(fileAcknowledged, s.Name)
 	case replica.OpenFile:
-		if k.Looked(ofFiles); r.File != nil && !slices.Contains(k.facts[s.ID].files.goodBefore, r.File.Key()) {
+		k.Looked(ofFiles)
+		if r.File != nil && !slices.Contains(k.facts[s.ID].files.goodBefore, r.File.Key()) {
 			k.fail(ofFiles, "n%d serves a file of which its shell has no good copy\nit is file %d", s.ID, r.File.ID)
 		}
 		k.found.Mark(fileServed, s.Name)

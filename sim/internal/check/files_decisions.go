@@ -105,7 +105,8 @@ func (k *Checks) followCopies(step view.Step) {
 		if onCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool { return out.Key == j.Key && onCopy(out) }) {
 			k.fail(ofFiles, "n%d has two jobs out for one copy\nthe second is to %s", s.ID, describe.FileJob(&j))
 		}
-		if f.jobs = append(f.jobs, j); j.Kind == replica.RemoveFile {
+		f.jobs = append(f.jobs, j)
+		if j.Kind == replica.RemoveFile {
 			f.setGood(j.Key, false)
 		}
 	}
@@ -191,7 +192,8 @@ func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Member
 	switch cmd := cmd.(type) {
 	case chat.StoreFiles:
 		for _, id := range cmd.Files.List() {
-			if k.Looked(ofFiles); cmd.Bucket == 0 && !k.holders(s, m.File(id).Key()).Decides(c) {
+			k.Looked(ofFiles)
+			if cmd.Bucket == 0 && !k.holders(s, m.File(id).Key()).Decides(c) {
 				k.fail(ofFiles, "n%d calls a file stored that no majority has reported as synced\nit is file %d, with entry %d; %v have reported it, of %v",
 					s.ID, id, at, k.holders(s, m.File(id).Key()).IDs(), c)
 			}
@@ -229,7 +231,8 @@ func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
 		if f.State(pos) != chat.FileStored || m.InBucket(f, pos, k.w.Epoch()) {
 			continue
 		}
-		if k.Looked(ofFiles); !k.holders(s, f.Key()).Decides(next) {
+		k.Looked(ofFiles)
+		if !k.holders(s, f.Key()).Decides(next) {
 			k.fail(ofFiles, "n%d changes the voters before a majority of the new ones has all files\nwith entry %d to %v; file %d was reported by %v",
 				s.ID, joint.Index, next.Voters, f.Key().ID, k.holders(s, f.Key()).IDs())
 		}
@@ -261,7 +264,8 @@ func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
 // surveyed demands that operators are told of no copy that was not reported.
 func (k *Checks) surveyed(s *view.Server, survey *replica.FileSurvey) {
 	for _, f := range survey.List {
-		if k.Looked(ofFiles); GroupOf(f.Holders...)&^k.holders(s, f.Key()) != 0 {
+		k.Looked(ofFiles)
+		if GroupOf(f.Holders...)&^k.holders(s, f.Key()) != 0 {
 			k.fail(ofFiles, "n%d tells an operator of a copy that nobody has reported\nit says that %v have file %d, and %v have reported it",
 				s.ID, f.Holders, f.ID, k.holders(s, f.Key()).IDs())
 		}

@@ -74,7 +74,8 @@ func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) 
 		return
 	}
 	if p, ok := in.(replica.Peer); ok && p.Message.Raft != nil && st.Role.Leader != 0 {
-		if c.latest = now; st.Commit > was.Commit && !s.Machine.Raft().Starved() {
+		c.latest = now
+		if st.Commit > was.Commit && !s.Machine.Raft().Starved() {
 			c.earliest = now
 		}
 	}

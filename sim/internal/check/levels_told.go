@@ -25,7 +25,8 @@ type levelFacts struct {
 }
 
 func (l *levelFacts) hear(in replica.Knows) {
-	if l.told[in.Member] = in.Level; in.Level < l.asked {
+	l.told[in.Member] = in.Level
+	if in.Level < l.asked {
 		l.asked = 0
 	}
 }

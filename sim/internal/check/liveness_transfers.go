@@ -90,7 +90,8 @@ func (k *Checks) hears(step view.Step) {
 		l.leader, l.heardAt = m.From, now
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
 		a := &l.answers[m.From]
-		if a.at, a.full = now, m.Full; !m.Reject {
+		a.at, a.full = now, m.Full
+		if !m.Reject {
 			a.saved, a.probing = max(a.saved, m.Index), false
 		} else if m.Index >= a.saved { // else an acknowledgement has overtaken it
 			a.probing = true
@@ -122,7 +123,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 		l.tried = 0 // only the last wish is remembered
 	}
 	begun := to != l.transfer
-	if l.transfer = to; to == 0 {
+	l.transfer = to
+	if to == 0 {
 		return
 	}
 	k.Looked(ofLiveness)
@@ -132,7 +134,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
 	mustGo := f.resigning || f.short || f.condemned || f.busySince != 0 && now-f.busySince >= timing.ElectionBase
-	if k.givesUp(s, in, begun || mustGo || leaves); !begun {
+	k.givesUp(s, in, begun || mustGo || leaves)
+	if !begun {
 		return
 	}
 	l.begunAt = now
@@ -143,7 +146,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	case mustGo:
 	case leaves && slices.Contains(c.Voters, to):
 	case asked != nil && asked.Kind == replica.Lead && asked.IDs[0] == to:
-		if why = k.unanswering(s, to); l.tried == to && now < l.triedAt+transferEvery*timing.ElectionBase {
+		why = k.unanswering(s, to)
+		if l.tried == to && now < l.triedAt+transferEvery*timing.ElectionBase {
 			why = fmt.Sprintf("it tried that only %v ago", now-l.triedAt)
 		}
 		l.tried, l.triedAt = to, now

@@ -89,7 +89,8 @@ func (f *flushedRows) apply(e row.Effect) {
 	if old, there := f.rows[key]; there {
 		f.digest.Remove(old)
 	}
-	if delete(f.rows, key); e.Op != row.Delete {
+	delete(f.rows, key)
+	if e.Op != row.Delete {
 		f.rows[key] = row.Row{Table: e.Row.Table, Values: slices.Clone(e.Row.Values)}
 		f.digest.Add(e.Row)
 	}

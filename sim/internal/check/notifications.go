@@ -172,7 +172,8 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 		return
 	}
 	r, t := s.out[i], s.out[i].target
-	if s.out = slices.Delete(s.out, i, i+1); in.Outcome == replica.Accepted {
+	s.out = slices.Delete(s.out, i, i+1)
+	if in.Outcome == replica.Accepted {
 		s.done = r.Notification
 	}
 	if t == nil {
@@ -220,7 +221,8 @@ func (n *notifyCheck) committed(e *raft.Entry) {
 			k.fail(ofNotifications, "a subscription's position moves over a message that no push service has accepted\n"+
 				"entry %d moves that of device %s to %d\nthe message is %s", e.Index, deviceText(sub.Device.ID), item.Through, m.AlertText(owed[0]))
 		}
-		if k.markIf(item.Gone, subscriptionGone); item.Gone && !slices.Contains(n.gone, sub.ID) {
+		k.markIf(item.Gone, subscriptionGone)
+		if item.Gone && !slices.Contains(n.gone, sub.ID) {
 			k.fail(ofNotifications, "a subscription is ended, and its push service has not said that it is gone\nentry %d ends that of device %s",
 				e.Index, deviceText(sub.Device.ID))
 		}

@@ -57,7 +57,8 @@ func (x *sending) flaw() (rule, why string) {
 	service := x.m.Service(x.sub.Endpoint, x.pos)
 	want := replica.Notification{ID: x.ID, Account: d.Account.UID, Device: d.ID, Service: service.Name, Trusted: service.Added, Endpoint: x.sub.Endpoint,
 		PublicKey: x.sub.PublicKey, Auth: x.sub.Auth, Page: x.sub.Page, Key: x.m.PushKey(x.pos), Short: x.Short, Content: x.Content}
-	if want.Content.Badge = x.m.Badge(d.Account, x.pos); *x.Notification != want {
+	want.Content.Badge = x.m.Badge(d.Account, x.pos)
+	if *x.Notification != want {
 		return "gives a notification a wrong address, key or badge", fmt.Sprintf("got      %+v\nexpected %+v", *x.Notification, want)
 	}
 	if x.Content.Kind == replica.OfTest {
@@ -136,7 +137,8 @@ func (x *sending) wrongMessage() (rule, why string) {
 	if got.Kind == replica.OfSummary {
 		want = replica.Content{Kind: replica.OfSummary, Index: alert.Index}
 	}
-	if want.Messages, want.Conversations, want.Badge = got.Messages, got.Conversations, got.Badge; got != want {
+	want.Messages, want.Conversations, want.Badge = got.Messages, got.Conversations, got.Badge
+	if got != want {
 		return "sends another text than the account may see", fmt.Sprintf("got      %+v\nexpected %+v", got, want)
 	}
 	return "", ""
@@ -155,7 +157,8 @@ func (x *sending) wrongChoice() (rule, why string) {
 			possibly.add(alert, most >= lateAfter*delay)
 		}
 		if least >= delay && most < alertsKept && x.sub.Owes(alert) {
-			if surely.add(alert, least >= lateAfter*delay); alert.Index > got.Index && (got.Kind == replica.OfSummary || alert.Conversation == got.Conversation) {
+			surely.add(alert, least >= lateAfter*delay)
+			if alert.Index > got.Index && (got.Kind == replica.OfSummary || alert.Conversation == got.Conversation) {
 				return "leaves out a newer message that is due", "it is " + x.m.AlertText(alert)
 			}
 		}
@@ -178,7 +181,8 @@ type dueAlerts struct {
 }
 
 func (b *dueAlerts) add(alert *chatmodel.Alert, late bool) {
-	if b.messages, b.late = b.messages+1, b.late || late; !slices.Contains(b.conversations, alert.Conversation) {
+	b.messages, b.late = b.messages+1, b.late || late
+	if !slices.Contains(b.conversations, alert.Conversation) {
 		b.conversations = append(b.conversations, alert.Conversation)
 	}
 }

@@ -213,7 +213,8 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 	f, all := &k.facts[s.ID], &k.comparisons
 	note := func(c *comparison, v replica.VoterDigest) {
 		before := all.knownTo(s.ID, c)
-		if all.note(s.ID, c, v); f.compared.newest == nil || c.index > f.compared.newest.index {
+		all.note(s.ID, c, v)
+		if f.compared.newest == nil || c.index > f.compared.newest.index {
 			f.compared.newest = c
 		}
 		f.compared.keep(c)
@@ -242,7 +243,8 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		if stored, ok := in.(replica.Stored); ok && d.Index == s.Status.Durable {
 			k.tellsOwn(s, d.Of[at], stored.Saved.Digest)
 		}
-		if note(c, d.Of[at]); f.copy || f.keepsAside {
+		note(c, d.Of[at])
+		if f.copy || f.keepsAside {
 			f.compared.told = append(f.compared.told, c)
 		}
 	}

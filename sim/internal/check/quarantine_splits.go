@@ -38,7 +38,8 @@ func (k *Checks) followsSplit(s *view.Server, in replica.Input, alone bool) {
 	case f.split && concluded && !f.compared.unseen && !k.splitStands(s):
 		k.fail(ofQuarantine, "n%d stops writes because replicas differ, and by the digests that it has heard no split is open", s.ID)
 	case was && !f.split && c != nil:
-		if f.compared.splitAt = nil; !alone && !s.Older && !k.settled(s, f.compared.since) { // the version before forgets an old split
+		f.compared.splitAt = nil
+		if !alone && !s.Older && !k.settled(s, f.compared.since) { // the version before forgets an old split
 			k.fail(ofQuarantine, "n%d lets writes go on, but it has not heard again from all who differed at entry %d, and none is known to be right", s.ID, c.index)
 		}
 	}

@@ -124,7 +124,8 @@ func (s *signInCheck) isLinked(c *credentials) bool {
 }
 
 func (s *signInCheck) demand(holds bool, format string, args ...any) {
-	if s.k.Looked(ofSignIn); !holds {
+	s.k.Looked(ofSignIn)
+	if !holds {
 		s.k.fail(ofSignIn, "%s\nit is entry %d: %s", fmt.Sprintf(format, args...), s.entry.Index, describe.Entry(*s.entry))
 	}
 }
@@ -147,7 +148,8 @@ func (s *signInCheck) applied(a Applied) {
 		if way := s.k.wayAt(a.Entry.Index); way != chat.ByPassword {
 			p = s.k.shown[shownWith{commandOf(&req), way}]
 		}
-		if s.demand(p != nil, "a command succeeds by a proof that nobody has shown"); p != nil {
+		s.demand(p != nil, "a command succeeds by a proof that nobody has shown")
+		if p != nil {
 			s.fromDevice(s.k.Ledger.Devices[req.Device], cmd, p)
 		}
 	case chat.ResetPassword, chat.SetPassword:

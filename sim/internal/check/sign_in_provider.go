@@ -87,7 +87,8 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	s.demand(s.isLinked(c) && c.subject == g.Person.Subject, "a company sign-in works for the account of another identity")
 	s.demand(!c.admitted || !s.excludes(g.Told[0]), "somebody signs in who has left the allowed domains and groups")
 	s.spend("an authorization code", g.Session)
-	if c.admitted = c.admitted || s.admits(g.Told[0]); g.Told[0].RefreshToken != "" {
+	c.admitted = c.admitted || s.admits(g.Told[0])
+	if g.Told[0].RefreshToken != "" {
 		c.grant = g
 	}
 }

@@ -42,7 +42,8 @@ func (c *crowd) resetPassword(name string) {
 	whose, code := pick(c, c.whom(), c.whom(), c.anyAccount().Name), chatmodel.HashOf(c.next())
 	c.administer(name, chat.CreateReset{Name: whose, Hash: code, LifeNs: int64(pick(c, time.Hour, time.Hour, week, week+1, 1, 0))})
 	for range 2 {
-		if c.commit(); c.oneIn(3) {
+		c.commit()
+		if c.oneIn(3) {
 			c.manage(pick(c, whose, c.names[0]))
 		}
 		id := c.stranger()

@@ -50,7 +50,8 @@ func (c *crowd) busyMessage() {
 		if round != 1 {
 			c.do(c.names[0], pick[chat.Command](c, c.edit(in, root), c.edit(in, root-1), chat.Unsend{In: in, Seq: root}, chat.Void{}))
 		}
-		if c.commit(); round == 1 {
+		c.commit()
+		if round == 1 {
 			c.cluster.Restart(c.upTo(12))
 		}
 	}
@@ -157,7 +158,8 @@ func (c *crowd) mentions() {
 	}
 	c.do(writer, chat.Send{To: v.Name, Body: reaching()}, chat.Send{To: v.Name, Body: c.text() + " @here"}, chat.Send{To: v.Name, Body: c.text(), ReplyTo: quoted})
 	c.commit()
-	if c.enterAll(); c.oneIn(2) {
+	c.enterAll()
+	if c.oneIn(2) {
 		c.do(reader, chat.Block{Name: writer})
 	}
 	for range 4 {
@@ -184,7 +186,8 @@ func (c *crowd) largeRoom() {
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
 	c.operate(chat.BeginImport{Source: in.Name, Name: in.Name})
 	v := c.model.Imported(in.Name)
-	if c.left = left; v == nil {
+	c.left = left
+	if v == nil {
 		return
 	}
 	finish := chat.FinishImport{Conversation: v.ID, Name: in.Name}
@@ -272,7 +275,8 @@ func (c *crowd) group() {
 		c.changeRoom(name, v)
 		c.do(name, c.configuration(name, v), c.attachment(name, v, v.Last()))
 	}
-	if c.commit(); c.oneIn(3) && v.Creator != nil { // an imported group has none
+	c.commit()
+	if c.oneIn(3) && v.Creator != nil { // an imported group has none
 		c.do(c.administrator(), chat.CleanRooms{Name: v.Creator.Name})
 	} else {
 		c.do(people[2], chat.DeleteAccount{})
@@ -304,7 +308,8 @@ func (c *crowd) renamed() {
 		c.do(other, chat.Send{To: c.address(other, v), Body: c.text()}, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: c.address(other, v)}})
 		c.ask(other, replica.ListMembers{Room: c.where(other, v)}, c.search(c.address(other, v)))
 	}
-	if c.commit(); c.oneIn(3) {
+	c.commit()
+	if c.oneIn(3) {
 		c.restartAndLook()
 	}
 	name, limit := c.address(other, v), pick(c, "max-rooms", "cluster-rooms")

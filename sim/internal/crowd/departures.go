@@ -45,7 +45,8 @@ func (c *crowd) cleanUpReaders(third string) {
 	if v := c.newRoom(name, true, reader); v != nil {
 		c.do(name, chat.Send{To: v.Name, Body: c.text()}, chat.Send{To: reader + "," + third, Body: c.text()})
 	}
-	if c.commit(); c.oneIn(2) {
+	c.commit()
+	if c.oneIn(2) {
 		c.do(reader, chat.LeaveRooms{InvitedBy: name})
 	}
 	c.administer(reader, chat.CleanRooms{Name: name, Spam: c.oneIn(3) && c.model.Level() >= chat.Upkeep})

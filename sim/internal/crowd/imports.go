@@ -27,7 +27,8 @@ func (c *crowd) importAccounts(name string) {
 		if c.oneIn(4) {
 			cmd.Name, cmd.Existing = name, c.anyAccount().UID
 		}
-		if c.operate(cmd); c.model.Level() >= chat.Upkeep {
+		c.operate(cmd)
+		if c.model.Level() >= chat.Upkeep {
 			c.operate(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
 		}
 	}
@@ -45,7 +46,8 @@ func (c *crowd) importConversation(name string) {
 		v = pick(c, c.model.Conversations()...)
 	}
 	for range pick(c, 0, 3, 6, 9) {
-		if c.importMessage(v, begin.Pair); c.oneIn(6) {
+		c.importMessage(v, begin.Pair)
+		if c.oneIn(6) {
 			c.mingle(2)
 		}
 	}
@@ -93,7 +95,8 @@ func (c *crowd) finishImport(v *chatmodel.Conversation, asRoom bool) {
 			cmd.Members = append(cmd.Members, uid)
 		}
 	}
-	if cmd.Owners = cmd.Members[:c.upTo(2)]; asRoom {
+	cmd.Owners = cmd.Members[:c.upTo(2)]
+	if asRoom {
 		cmd.Name = pick(c, c.roomName(), chat.General, fmt.Sprint("#r", c.next()), c.oddName("#"))
 	}
 	c.operate(cmd)

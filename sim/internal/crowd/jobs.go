@@ -105,7 +105,8 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 		if j.name == upgradeJob {
 			level = chat.Teams - 1
 		}
-		if c.upTo = cluster.Begin(j.name); model.Level() < level {
+		c.upTo = cluster.Begin(j.name)
+		if model.Level() < level {
 			c.require(level)
 			cluster.Wait(func() bool { return model.Level() == level })
 		}
@@ -142,7 +143,8 @@ func (c *team) run(j *job) {
 
 // start begins a job for a new target. It says false if the settings allow no rooms.
 func (c *team) start(j *job) (t target, ok bool) {
-	if c.cluster.Watch(0); c.oneIn(2) {
+	c.cluster.Watch(0)
+	if c.oneIn(2) {
 		c.resetSettings()
 	}
 	c.enterAll()
@@ -154,7 +156,8 @@ func (c *team) start(j *job) (t target, ok bool) {
 			return t, false
 		}
 	}
-	if t = c.someTarget(); j.prepare != nil {
+	t = c.someTarget()
+	if j.prepare != nil {
 		j.prepare(c, t)
 		c.commit()
 	}
@@ -186,11 +189,13 @@ func (c *team) interfere(j *job, t target) {
 		c.someMove(j, t)
 		c.commit()
 	}
-	switch c.someMove(j, t); c.upTo(6) {
+	c.someMove(j, t)
+	switch c.upTo(6) {
 	case 0:
 	case 1, 2:
 		pick(c.crowd, j.others...)(c, t)
-		if c.propose(); !c.oneIn(4) {
+		c.propose()
+		if !c.oneIn(4) {
 			c.cluster.DelayCommits(cmp.Or(j.pause, 20*time.Millisecond))
 		}
 	case 3, 4: // so that the jobs get ahead which the moves have begun

@@ -119,7 +119,8 @@ func (c *team) fillRooms(t target) {
 		c.filled = c.nth + 1
 		c.writeAll(t)
 		for i := range firstStep * pick(c.crowd, 1, 1, 1, 3) {
-			if c.write(target{c.somebody(), t.room}); i%firstStep == 0 {
+			c.write(target{c.somebody(), t.room})
+			if i%firstStep == 0 {
 				c.commit()
 			}
 		}
@@ -195,7 +196,8 @@ func (c *team) eraseAccount(t target) {
 
 // deleteRoom may give the name of a deleted room to a new one.
 func (c *team) deleteRoom(t target) {
-	if c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name}); t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
+	c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name})
+	if t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
 		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}}, chat.Send{To: t.room.Name, Body: c.longText()})
 	}
 }
@@ -319,7 +321,8 @@ func (c *team) renew(t target) {
 
 func (c *team) alert(t target) {
 	c.do(c.names[0], chat.Send{To: t.room.Name, Body: c.longText() + " @channel"})
-	if c.do(c.somebody(), chat.Send{To: t.person, Body: c.longText()}); c.oneIn(4) {
+	c.do(c.somebody(), chat.Send{To: t.person, Body: c.longText()})
+	if c.oneIn(4) {
 		c.ask(t.person, replica.TryNotify{})
 	}
 }
@@ -366,7 +369,8 @@ func (c *team) meetImport(t target) {
 	if len(list) == 0 {
 		return
 	}
-	if t.room = pick(c.crowd, list...); c.oneIn(4) {
+	t.room = pick(c.crowd, list...)
+	if c.oneIn(4) {
 		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}})
 	} else {
 		pick(c.crowd, c.deleteRoom, c.shortenRetention, c.read)(t)

@@ -30,7 +30,8 @@ func (c *crowd) mingle(commands int) {
 	c.commit()
 	reader := c.somebody()
 	c.ask(reader, replica.ListConversations{})
-	if c.acknowledge(c.somebody()); c.oneIn(3) {
+	c.acknowledge(c.somebody())
+	if c.oneIn(3) {
 		c.attach(reader)
 	}
 }
@@ -192,7 +193,8 @@ func (c *crowd) send(name string, v *chatmodel.Conversation) chat.Send {
 		cmd.ReplyTo = c.number(name, v)
 	}
 	if v != nil && c.oneIn(4) { // the name may be another's by now
-		if cmd.ToUID = chat.UID(v.ID); v.IsDirect() {
+		cmd.ToUID = chat.UID(v.ID)
+		if v.IsDirect() {
 			cmd.ToUID = v.Partner(c.account(name)).UID
 		}
 	}
@@ -205,7 +207,8 @@ func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
 		chat.SetMemberRole, chat.SetMemberRole, chat.SetTopic, chat.SetTopic, chat.ArchiveRoom)}
 	switch cmd.Op {
 	case chat.CreateRoom:
-		if cmd.Room, cmd.Private = (chat.Where{Name: c.roomName()}), c.oneIn(2); c.oneIn(10) {
+		cmd.Room, cmd.Private = (chat.Where{Name: c.roomName()}), c.oneIn(2)
+		if c.oneIn(10) {
 			cmd.Room.Name = c.oddName("#")
 		}
 		if c.oneIn(2) {

@@ -68,7 +68,8 @@ func (c *crowd) useBot(name string) {
 	c.administer(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.oddName("")), Hash: c.newToken()})
 	c.commit()
 	c.login(bot, true)
-	if c.commit(); c.device(bot) != nil {
+	c.commit()
+	if c.device(bot) != nil {
 		c.do(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
 		c.move(bot)
 		c.commit()
@@ -76,7 +77,8 @@ func (c *crowd) useBot(name string) {
 	}
 	c.postTwice(c.recentToken())
 	token := c.model.TokenOf(c.account(bot))
-	if c.readByToken(name, token); c.oneIn(3) {
+	c.readByToken(name, token)
+	if c.oneIn(3) {
 		c.operate(chat.Suspend{Name: bot})
 		c.readByToken(name, token)
 		c.operate(chat.Resume{Name: bot})

@@ -51,7 +51,8 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
 	for ; c.left > 0 && !cluster.Over(); c.left-- {
 		name := c.somebody()
-		if c.getIn(name); c.account(name) != nil {
+		c.getIn(name)
+		if c.account(name) != nil {
 			pick(c.crowd, moves...)(name)
 			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListInvites{}, replica.ListSettings{}))
 		}
@@ -70,7 +71,8 @@ func (c *signInCrowd) pos() uint64 {
 
 // run ends a round with these orders. Now and then the leader dies before it has answered them.
 func (c *signInCrowd) run(orders ...Order) {
-	if c.left -= len(orders); c.oneIn(12) && !c.world.Over() {
+	c.left -= len(orders)
+	if c.oneIn(12) && !c.world.Over() {
 		c.world.Interrupt(orders, nil)
 		return
 	}
@@ -134,7 +136,8 @@ func (c *signInCrowd) getIn(name string) {
 		c.useResetLink(name)
 	default:
 		who := c.person(name)
-		if c.enter(name, c.rightProof(name)); c.device(name) == nil {
+		c.enter(name, c.rightProof(name))
+		if c.device(name) == nil {
 			who.Outsider, who.Unverified = false, false
 			c.enter(name, c.proof(name, chat.ByNewFactor))
 		}
@@ -274,12 +277,14 @@ func (c *signInCrowd) rescue(name string) {
 func (c *signInCrowd) useResetLink(name string) {
 	code := chatmodel.HashOf(c.next())
 	c.administer(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
-	if c.commit(); c.oneIn(4) {
+	c.commit()
+	if c.oneIn(4) {
 		c.disturb(pick(c.crowd, name, c.names[0]))
 	}
 	for _, p := range []*proofs.Proof{c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)), c.newcomer(name).Proof, c.rightProof(name)} {
 		o := c.entry(name, c.stranger(), p)
-		if o.Invite = code; p.Way != chat.ByProvider {
+		o.Invite = code
+		if p.Way != chat.ByProvider {
 			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.label()}
 		}
 		c.run(o)
@@ -323,7 +328,8 @@ func (c *signInCrowd) requireMore(string) {
 	c.run(granted)
 	c.signup(name+"b", chat.InviteHash{})
 	c.enter(name, &proofs.Proof{})
-	if pick(c.crowd, c.grant, c.useResetLink, c.addFactor, c.link)(name); !c.oneIn(5) {
+	pick(c.crowd, c.grant, c.useResetLink, c.addFactor, c.link)(name)
+	if !c.oneIn(5) {
 		c.operate(chat.Set{Name: setting, Value: "optional"})
 	}
 }

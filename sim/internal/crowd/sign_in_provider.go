@@ -46,7 +46,8 @@ func (c *signInCrowd) link(name string) {
 	old := c.rightProof(name)
 	c.person(name).NoRefreshToken = c.oneIn(3)
 	c.proved(name, chat.LinkProvider{}, chat.ByProvider)
-	if c.enter(name, old); c.model.Provider().Issuer == "" {
+	c.enter(name, old)
+	if c.model.Provider().Issuer == "" {
 		c.setProvider()
 	} else if c.person(name).NoRefreshToken {
 		c.world.Leap(25 * time.Hour)
@@ -74,7 +75,8 @@ func (c *signInCrowd) join(name string) {
 		o.Invite = chatmodel.HashOf(c.next())
 		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1, LifeNs: pick(c.crowd, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
 	}
-	if c.run(o); c.model.Setting("registration") == "closed" {
+	c.run(o)
+	if c.model.Setting("registration") == "closed" {
 		c.operate(chat.Set{Name: "registration", Value: "open"})
 	}
 }

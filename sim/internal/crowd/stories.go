@@ -82,7 +82,8 @@ func (c *crowd) formerMember() {
 	in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 3)
 	c.do(writer, c.edit(in, last))
 	c.do(reader, chat.Send{To: v.Name, Body: c.text()})
-	if c.ask(reader, c.search("")); c.oneIn(2) {
+	c.ask(reader, c.search(""))
+	if c.oneIn(2) {
 		c.do(reader, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in})
 	} else {
 		c.do(writer, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader})
@@ -90,7 +91,8 @@ func (c *crowd) formerMember() {
 	c.commit()
 	c.do(writer, c.edit(in, last-uint64(c.upTo(2))), chat.Unsend{In: in, Seq: last - 2}, chat.Send{To: v.Name, Body: c.text()},
 		chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: c.text()})
-	if c.commit(); c.oneIn(2) {
+	c.commit()
+	if c.oneIn(2) {
 		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}, c.edit(in, last), chat.Send{To: v.Name, Body: c.text()})
 	}
 	if c.oneIn(4) {
@@ -174,7 +176,8 @@ func (c *crowd) overtakenDirect() {
 	c.commit()
 	if a := c.account(writer); a != nil {
 		c.ask(reader, replica.History{With: writer, Latest: true, Limit: 2}, c.search(""))
-		if c.do(writer, c.edit(in, last)); c.oneIn(2) {
+		c.do(writer, c.edit(in, last))
+		if c.oneIn(2) {
 			c.do(reader, chat.Block{Name: writer}, chat.Unblock{Name: c.whom()})
 		} else {
 			c.operate(chat.DeleteUser{Name: writer, UID: a.UID, Date: int64(c.next())})
@@ -191,7 +194,8 @@ func (c *crowd) namesake() {
 	}
 	c.newRoom(name, c.oneIn(2), other)
 	c.do(other, chat.Send{To: name, Body: c.text()}, pick[chat.Command](c, chat.Block{Name: name}, chat.Void{}))
-	if c.say(name, other, 1); c.oneIn(2) {
+	c.say(name, other, 1)
+	if c.oneIn(2) {
 		c.do(name, chat.DeleteAccount{})
 		c.commit()
 	} else {
@@ -225,7 +229,8 @@ func (c *crowd) longFeed() {
 		}
 	}
 	c.do(writer, c.edit(chat.Where{Name: reader}, c.say(writer, reader, 3)))
-	if c.commit(); c.oneIn(2) {
+	c.commit()
+	if c.oneIn(2) {
 		c.drain(reader)
 	}
 	c.set("max-queue", pick(c, "41", "10000"))
@@ -249,7 +254,8 @@ func (c *crowd) fullQueue() {
 	for _, name := range c.names {
 		c.do(reader, chat.Send{To: name, Body: c.text()})
 	}
-	if c.commit(); c.oneIn(4) {
+	c.commit()
+	if c.oneIn(4) {
 		c.do(pick(c, reader, writer), chat.DeleteAccount{})
 	}
 	c.set("max-queue", fmt.Sprint(places+1), "max-queue", pick(c, "41", "10000"))
@@ -270,7 +276,8 @@ func (c *crowd) manyOwn() {
 	for _, messages := range []int{pick(c, 3, 31, 31, 60), 3} {
 		c.do(other, chat.Send{To: pick(c, in.Name, writer), Body: c.text() + " @" + writer})
 		c.say(writer, in.Name, messages)
-		if c.ask(writer, replica.ListConversations{Only: in}); messages == 3 {
+		c.ask(writer, replica.ListConversations{Only: in})
+		if messages == 3 {
 			c.do(writer, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
 		}
 	}
@@ -404,7 +411,8 @@ func (c *crowd) dailyLimit() {
 		c.do(name, chat.Send{To: v.Name, Body: text})
 		c.commit()
 	}
-	if c.do(name, something(), something()); c.oneIn(3) {
+	c.do(name, something(), something())
+	if c.oneIn(3) {
 		c.commit()
 		c.cluster.Leap(pick(c, time.Hour, 25*time.Hour))
 		c.do(name, something())
@@ -429,7 +437,8 @@ func (c *crowd) cleanUp() {
 		c.do(name, chat.ChangeRoom{Op: chat.CreateRoom, Room: in}, chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
 	}
 	c.commit()
-	if c.require(chat.NewestLevel); c.oneIn(2) {
+	c.require(chat.NewestLevel)
+	if c.oneIn(2) {
 		c.set("max-rooms", pick(c, "1", "2", "1000")) // a deletion archives the excess
 		c.do(maker, chat.DeleteAccount{})
 		c.commit()
@@ -521,7 +530,8 @@ func (c *crowd) invited() {
 		guest := fmt.Sprint("guest", c.next())
 		c.signup(guest, c.someInvite())
 		c.commit()
-		if c.ask(guest, replica.Whoami{}); c.oneIn(3) {
+		c.ask(guest, replica.Whoami{})
+		if c.oneIn(3) {
 			c.do(second, pick[chat.Command](c, chat.Passwd{}, chat.DeleteAccount{}))
 		} else {
 			c.do(admin, pick[chat.Command](c, chat.RevokeInvite{Hash: c.someInvite()}, chat.SetRole{Name: second}, chat.Suspend{Name: second},

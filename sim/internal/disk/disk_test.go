@@ -193,7 +193,8 @@ func TestCopyIsDamaged(t *testing.T) {
 		{rowOf("edited", 3), rowOf("activity", 3), false},
 	} {
 		var d Disk
-		if d.AddScar(Scar{Row: c.damaged, Gone: true}); d.CopyIsDamaged(c.next) != c.want {
+		d.AddScar(Scar{Row: c.damaged, Gone: true})
+		if d.CopyIsDamaged(c.next) != c.want {
 			t.Errorf("%v after %v: want %t", c.next, c.damaged, c.want)
 		}
 	}

@@ -79,7 +79,8 @@ func (f *Folder) Ruin(key chat.FileKey, vanish bool) bool {
 	if !f.Seen.HasGood(key) {
 		return false
 	}
-	if c.Bytes = "?" + c.Bytes[1:]; vanish {
+	c.Bytes = "?" + c.Bytes[1:]
+	if vanish {
 		f.Seen = f.Seen.Without(key)
 	} else {
 		f.Write(c)

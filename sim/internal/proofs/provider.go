@@ -100,7 +100,8 @@ func (who *Person) Claims() chat.Claims {
 	if who.Outsider {
 		c.Domain, c.Groups = "not"+Domain, c.Groups[:1]
 	}
-	if c.Address = who.Name + "@" + c.Domain; who.Unverified {
+	c.Address = who.Name + "@" + c.Domain
+	if who.Unverified {
 		c.Address, c.Domain = "", ""
 	}
 	return c
@@ -109,7 +110,8 @@ func (who *Person) Claims() chat.Claims {
 func (g *Grant) tell(newToken bool) chat.Claims {
 	c := g.Person.Claims()
 	c.OldSession = g.OldSession
-	if c.Session, c.IssuedAt = g.Session, g.IssuedAt; newToken {
+	c.Session, c.IssuedAt = g.Session, g.IssuedAt
+	if newToken {
 		g.token = fmt.Sprint(g.Session, ".", len(g.Told))
 		c.RefreshToken = g.token
 	}

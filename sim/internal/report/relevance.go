@@ -150,7 +150,8 @@ func (c *Case) repeats() (lines []string) {
 		if times[s]++; times[s] == 1 {
 			order = append(order, s)
 		}
-		if last[s] = f; !slices.Contains(to[s], f.To.String()) {
+		last[s] = f
+		if !slices.Contains(to[s], f.To.String()) {
 			to[s] = append(to[s], f.To.String())
 		}
 	}

@@ -169,7 +169,8 @@ func factScore(f *tape.Fact, m matters, inCone bool) int {
 	case tape.FactNote:
 		score = noteScore(f, m)
 	case tape.FactMembers:
-		if score = 45; m.entry(f.N, f.N) {
+		score = 45
+		if m.entry(f.N, f.N) {
 			score = 95
 		}
 	case tape.FactGone:

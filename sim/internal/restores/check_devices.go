@@ -123,7 +123,8 @@ func (d *device) checkNote(st *step, n session.ClientNote) {
 	switch n.Kind {
 	case session.WentBack:
 		s.say(d, "%v notes a rollback", d)
-		if d.wentBack = true; !st.from.rolledBack && (d.knows.history == nil || !d.knows.history.rolledBack) {
+		d.wentBack = true
+		if !st.from.rolledBack && (d.knows.history == nil || !d.knows.history.rolledBack) {
 			s.fail(d, "%v says that %v went back in time, and nothing did", d, st.from)
 		}
 	case session.Restored:
@@ -278,7 +279,8 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 	}
 	// A device keeps one anchor, the highest. If answers of two histories overtake each other, it may be of either.
 	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest && (k.crossings == 0 || st.from.number >= k.history.number) {
-		if k.highest = index; k.seen.in != st.from {
+		k.highest = index
+		if k.seen.in != st.from {
 			k.seen = point{}
 		}
 	}

@@ -211,7 +211,8 @@ func (v *server) checkReports(want int) {
 		if n.Kind != replica.RollbackReported {
 			continue
 		}
-		if got++; !slices.Contains(v.s.accounts, n.Name) {
+		got++
+		if !slices.Contains(v.s.accounts, n.Name) {
 			v.s.fail(nil, "%v reports a rollback in the name of %q, which is no account", v, n.Name)
 		}
 	}

@@ -336,7 +336,8 @@ func (d *device) take(in session.ClientInput, from *history) {
 		d.attempt(&step.out.Sends[i])
 	}
 	for _, o := range step.out.Done {
-		if d.member = d.member || o.Reply.Class == session.Applied; o.ID == d.login && o.ID != 0 {
+		d.member = d.member || o.Reply.Class == session.Applied
+		if o.ID == d.login && o.ID != 0 {
 			d.login, d.unknown = 0, o.Reply.Code == string(session.NoSession)
 			d.later(0, func() {
 				if o.Reply.Class == session.Applied && d.login == 0 && d.machine.Stopped() == string(chat.Fenced) {

@@ -97,7 +97,8 @@ func play(seed uint64, narrate bool) (r Result) {
 	}()
 	s.voters, s.keep = []int{1, 1, 3}[s.roll.UpTo(3)], []int{1, 4, 1000}[s.roll.UpTo(3)]
 	s.blind = s.oneIn(8)
-	if s.level = chat.NewestLevel; s.oneIn(6) { // only the log tells of a rollback then, so it is not compacted
+	s.level = chat.NewestLevel
+	if s.oneIn(6) { // only the log tells of a rollback then, so it is not compacted
 		s.level, s.keep = chat.Teams-1, 1000
 	}
 	s.found()
@@ -214,7 +215,8 @@ func (s *scenario) restore(backup *replica.Held) {
 			s.stop(c)
 		}
 	}
-	if old.onlyLeavers = confusing && old.epoch > 1; confusing || hadFalse { // nor may late answers of those that have stopped arrive
+	old.onlyLeavers = confusing && old.epoch > 1
+	if confusing || hadFalse { // nor may late answers of those that have stopped arrive
 		for _, d := range s.devices {
 			d.dropConnections()
 		}

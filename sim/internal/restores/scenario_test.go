@@ -27,7 +27,8 @@ func TestScenarios(t *testing.T) {
 		}
 	}
 	for _, m := range Marks() {
-		if t.Logf("%5d of %d: %s", met[m], *scenarios, m); met[m] == 0 {
+		t.Logf("%5d of %d: %s", met[m], *scenarios, m)
+		if met[m] == 0 {
 			t.Errorf("never: %s", m)
 		}
 	}

@@ -227,7 +227,8 @@ func (s *step) movePacket(m move) {
 		p.answer = s.serve(p, m.kind)
 		s.replies = with(s.replies, p)
 	default:
-		if p.answer = s.serve(p, m.kind); p.id != 0 {
+		p.answer = s.serve(p, m.kind)
+		if p.id != 0 {
 			s.late = with(s.late, p)
 		}
 	}
@@ -252,7 +253,8 @@ func (s *step) serve(p packet, how kind) *answer {
 		s.say(story, p, describe(&a.reply))
 	}
 	s.checkReply(*v, p.request, &a.reply)
-	if *v = a.from; s.left[reachOld] == 0 {
+	*v = a.from
+	if s.left[reachOld] == 0 {
 		s.old = nil
 	}
 	return a

@@ -94,7 +94,8 @@ func (s *step) checkNote(n session.ClientNote) {
 	default:
 		return
 	}
-	if s.warned = true; max(s.crossings, s.stops) > s.cluster.losses {
+	s.warned = true
+	if max(s.crossings, s.stops) > s.cluster.losses {
 		s.fail("false-alarm", "the client leaves its history more often than the cluster has lost one")
 	}
 }

@@ -84,14 +84,16 @@ func Run(scope Scope, maxStates int) (r Result) {
 		for _, m := range moves {
 			r.Transitions++
 			s = step{search: x, state: *from}
-			if s.take(m); r.Depth == maxDepth {
+			s.take(m)
+			if r.Depth == maxDepth {
 				s.fail("progress", "there is no end after %d moves", maxDepth)
 			}
 			if r.Failure = s.failure; r.Failure != nil {
 				r.Failure.Path = x.tell(first, append(pathTo(arrivals, uint32(number)), m))
 				return r
 			}
-			if seen[s.state.hash()] = struct{}{}; len(seen) > len(arrivals) {
+			seen[s.state.hash()] = struct{}{}
+			if len(seen) > len(arrivals) {
 				queue, arrivals = append(queue, new(s.state)), append(arrivals, arrival{uint32(number), m})
 			}
 		}

@@ -215,7 +215,8 @@ func (v *server) start(compact bool) {
 	v.machine, err = replica.New(cfg, recovered, v.now)
 	must(err)
 	v.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	if v.runUntil(v.now + 3*time.Second); v.machine.Level() != chat.NewestLevel {
+	v.runUntil(v.now + 3*time.Second)
+	if v.machine.Level() != chat.NewestLevel {
 		panic("the server does not reach the newest feature level")
 	}
 }

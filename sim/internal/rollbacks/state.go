@@ -89,7 +89,8 @@ func (h hash) add(words ...uint64) hash {
 func (h hash) text(s string) hash {
 	var word uint64
 	for i := range len(s) {
-		if word = word<<8 | uint64(s[i]); i%8 == 7 {
+		word = word<<8 | uint64(s[i])
+		if i%8 == 7 {
 			h = h.add(word)
 		}
 	}

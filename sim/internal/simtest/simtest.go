@@ -30,7 +30,8 @@ func RunPlanted(p plan.Plan, c world.Config) result.Result {
 		for i, fault := range feature.Faults {
 			if fault.Spec.Kind == plan.Crash {
 				feature.Faults[i].Strike = func(w *world.World, f plan.Fault) {
-					if fault.Strike(w, f); f.On == "n2" {
+					fault.Strike(w, f)
+					if f.On == "n2" {
 						w.Servers[1].Disk.Lies = true
 					}
 				}

@@ -11,7 +11,8 @@ import (
 func TestViewIsSmall(t *testing.T) {
 	server := reflect.TypeFor[*Server]()
 	n := reflect.TypeFor[World]().NumMethod() + server.Elem().NumField() + server.NumMethod() + reflect.TypeFor[Step]().NumField()
-	if t.Logf("%d names", n); n > 60 {
+	t.Logf("%d names", n)
+	if n > 60 {
 		t.Errorf("the view has %d names, want at most 60", n)
 	}
 }

@@ -37,7 +37,8 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 			askUpgrade(w, r)
 		case s.Up && s.Machine.Settings() != chat.Settings{}:
 			cmd := nextOfOrder(w, s, r, life)
-			if s.Operate(r, cmd); r.UpTo(8) == 0 { // as after an answer that did not come
+			s.Operate(r, cmd)
+			if r.UpTo(8) == 0 { // as after an answer that did not come
 				w.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
 					if !w.Healed() {
 						s.Operate(r, cmd)

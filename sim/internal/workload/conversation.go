@@ -95,7 +95,8 @@ func busyMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 		if msg.Placement != chat.InConversation {
 			continue
 		}
-		if newest = max(newest, msg.Seq); fresh || msg.HasActivity() && r.UpTo(5) > 0 {
+		newest = max(newest, msg.Seq)
+		if fresh || msg.HasActivity() && r.UpTo(5) > 0 {
 			return msg.Seq
 		}
 	}
@@ -223,7 +224,8 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 	default:
 		cmd.Op = pick(r, chat.ShareHistory, chat.ShareHistory, chat.HideHistory)
 	}
-	if c.Send(cmd); c.World.Plan.Knobs.Window > 1 { // right behind the change
+	c.Send(cmd)
+	if c.World.Plan.Knobs.Window > 1 { // right behind the change
 		c.Send(chat.Send{To: v.Name, Body: text(c, r, op, 0)})
 	}
 }

@@ -135,7 +135,8 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 		upload(c, r, op)
 		return
 	}
-	if c.Download(r, f.Key().ID); f.Message == nil {
+	c.Download(r, f.Key().ID)
+	if f.Message == nil {
 		c.AskAside(r, replica.ListPeople{})
 		c.World.Survey(r)
 		return

@@ -156,7 +156,8 @@ func (d *workspaceDraft) addLater(ch *chatmodel.Channel, authors []chat.UID) {
 		d.addMessage(whole, authors)
 	}
 	for i, x := range whole.Messages {
-		if x.FileName, x.Notice, x.Note = "", false, "a note"; i >= len(ch.Messages) {
+		x.FileName, x.Notice, x.Note = "", false, "a note"
+		if i >= len(ch.Messages) {
 			ch.Later = append(ch.Later, x)
 		} else if d.r.UpTo(4) == 0 {
 			x.Late.Amends, x.Body = true, pick(d.r, "", "amended "+d.unique()+";")

@@ -53,7 +53,8 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 		if p.Clients == 1 {
 			op.Client, op.To = i%2, r.UpTo(2)
 		}
-		if op.Rest += op.Rest / 2; r.UpTo(2) == 0 || slices.Contains(ending, op.Kind) && r.UpTo(3) > 0 {
+		op.Rest += op.Rest / 2
+		if r.UpTo(2) == 0 || slices.Contains(ending, op.Kind) && r.UpTo(3) > 0 {
 			op.Kind = pick(r, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoAlert, plan.DoRoom,
 				plan.DoSubscribe, doDismiss, doDismiss, doRetract, doRetract, doNotifySetting, doNotifySetting, doPushSetting)
 		}
@@ -225,7 +226,8 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 // is wrong for a zone that servers know, so that it shows which of the two they go by.
 func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 	n := chat.NotifySettings{Zone: pick(r, "UTC", "Asia/Kathmandu", "America/New_York", "Atlantis/Capital"), OffsetMin: 90, HideText: r.UpTo(2) == 0}
-	if n.PausedUntil = w.Date() + int64(r.UpTo(4000)); r.UpTo(8) == 0 {
+	n.PausedUntil = w.Date() + int64(r.UpTo(4000))
+	if r.UpTo(8) == 0 {
 		n.PausedUntil = chat.PausedForEver
 	}
 	offset, known := chatmodel.ZoneOffset(n.Zone)
@@ -233,7 +235,8 @@ func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 		offset = n.OffsetMin
 	}
 	minute := func(from int) int { return int((w.Date()/60_000 + int64(offset+from)) % (24 * 60)) }
-	if n.QuietFrom, n.QuietTo = minute(-30), minute(1); r.UpTo(3) == 0 {
+	n.QuietFrom, n.QuietTo = minute(-30), minute(1)
+	if r.UpTo(3) == 0 {
 		n.QuietFrom, n.QuietTo = minute(1), minute(30)
 	}
 	return n

@@ -81,7 +81,8 @@ func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
 		in = whereOrOld(c, r, pick(r, managed...))
 	default:
 		in = chat.Where{Name: drawNewName(r)}
-		if c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(3) == 0}); c.World.Plan.Knobs.Window == 1 {
+		c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(3) == 0})
+		if c.World.Plan.Knobs.Window == 1 {
 			return
 		}
 	}

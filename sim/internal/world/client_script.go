@@ -163,7 +163,8 @@ func (c *Client) everything() (list []replica.Query) {
 
 // readAll asks one query after the other, and is then finished.
 func (c *Client) readAll(list []replica.Query) {
-	if c.asking, c.finished = len(list) > 0, len(list) == 0; c.asking {
+	c.asking, c.finished = len(list) > 0, len(list) == 0
+	if c.asking {
 		c.ask(list[0], func(*replica.Reply, string) { c.readAll(list[1:]) })
 	}
 }
@@ -237,7 +238,8 @@ func (c *Client) entered(code string) {
 	case "":
 		c.member, c.takeover, c.outOfGuesses = true, false, false
 		c.feed.over = false
-		if c.again = c.again || was; was {
+		c.again = c.again || was
+		if was {
 			c.take(session.Resume{})
 			c.retrySecrets()
 		}

@@ -61,7 +61,8 @@ func (w *World) timeChanges() {
 	r := w.dice.Roll(lifePurpose, plan.HashText("timed changes"))
 	w.openDevice()
 	for i := 0; i < 3 && w.calm(); i++ {
-		if w.run(max(w.now, w.leader().won+timing.PreferWithin+timing.ElectionBase)); w.calm() {
+		w.run(max(w.now, w.leader().won+timing.PreferWithin+timing.ElectionBase))
+		if w.calm() {
 			w.timeSomeChange(r, plan.Fault{ID: 1<<20 + uint64(i), For: plan.Span(changeTime)})
 		}
 	}
@@ -134,7 +135,8 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 		for _, s := range w.members() {
 			newest = max(newest, s.Disk.Hard.Term)
 		}
-		switch over = why == ""; {
+		over = why == ""
+		switch {
 		case int(newest-term) > elections:
 			w.fail("liveness", "elections in a change of members: %d, where %d are needed\n%s, and n%d led term %d", newest-term, elections, what, lead.ID, term)
 		case took > pause:

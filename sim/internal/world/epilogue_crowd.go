@@ -108,7 +108,8 @@ func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []
 			in.Token, in.DSeq, in.Through = session.Token(o.Token), 1, 0
 		}
 		in.Secret = w.Plan.Password && check.NeedsSecret(in.Command)
-		if typed[i] = (&Client{World: w}).typed(in, o.Proof); in.Secret {
+		typed[i] = (&Client{World: w}).typed(in, o.Proof)
+		if in.Secret {
 			s.passwords[call{in.Conn, in.ID}] = typed[i]
 		}
 	}
@@ -204,7 +205,8 @@ func (c *crowdCluster) Restart(server int) { c.replace(c.running(server)) }
 func (c *crowdCluster) replace(s *Server) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
-	if s.crash(); len(away) > 0 && c.r.UpTo(2) == 0 {
+	s.crash()
+	if len(away) > 0 && c.r.UpTo(2) == 0 {
 		s = away[0]
 	}
 	s.start()
@@ -221,7 +223,8 @@ func (c *crowdCluster) CatchUp(erase func()) {
 	s, end := away[0], w.now+time.Minute
 	s.start()
 	for goal, first := raft.Index(len(w.Checks.Log)), s.Status.Applied; !c.Over() && s.Up && s.Status.Applied < goal; {
-		if goal = raft.Index(len(w.Checks.Log)); w.now > end {
+		goal = raft.Index(len(w.Checks.Log))
+		if w.now > end {
 			w.fail("erasure", "n%d does not catch up in a minute while erasures go on: it has come from entry %d to %d of %d", s.ID, first, s.Status.Applied, goal)
 		}
 		erase()

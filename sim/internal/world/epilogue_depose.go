@@ -36,10 +36,12 @@ func (w *World) depose() {
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
 	compacts := w.Roll("depose", 0).UpTo(3) > 0
-	if w.Plan.Knobs = plainReplicas(&saved.Knobs); compacts {
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	if compacts {
 		w.Plan.Knobs.KeepEntries = 1
 	}
-	if w.restartAll(); !w.calm() {
+	w.restartAll()
+	if !w.calm() {
 		return
 	}
 	old, d := w.leader(), w.Checks.Ledger.Open(0)[0]

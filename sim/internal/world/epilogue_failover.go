@@ -60,7 +60,8 @@ func (w *World) takeOver() {
 	for _, s := range w.members() {
 		w.After(r.Between(0, timing.ElectionBase), "birth", uint64(s.ID), s.start)
 	}
-	if w.lowestLeads(); !w.calm() {
+	w.lowestLeads()
+	if !w.calm() {
 		return
 	}
 	old, voters := w.leader(), w.voting(w.Servers)

@@ -65,7 +65,8 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 	w.found(planOfJobs(&before, w.crowd.r))
 	work(w.jobs)
 	w.settleErasure()
-	if w.settleFiles(); w.calm() {
+	w.settleFiles()
+	if w.calm() {
 		w.Checks.Settled()
 	}
 }
@@ -188,7 +189,8 @@ func (c *JobCluster) countSnapshots() {
 	if s := c.behind; s != nil {
 		c.w.Checks.Looked("liveness")
 		list := s.installed[c.installed:]
-		if c.w.MarkIf(len(list) == 1, catchUpCounted, s.Name); len(list) > 1 {
+		c.w.MarkIf(len(list) == 1, catchUpCounted, s.Name)
+		if len(list) > 1 {
 			c.w.fail("liveness", "a catch-up under load needs more than one snapshot: n%d has installed %d\n"+
 				"the first ends at %d, and the second at %d. Nothing has failed in between", s.ID, len(list), list[0].index, list[1].index)
 		}
@@ -212,11 +214,13 @@ func (c *JobCluster) Finish(load func()) {
 			w.MarkIf(load != nil && round > 0, finishedUnderLoad, "n1")
 			break
 		}
-		if giveUp(); load != nil {
+		giveUp()
+		if load != nil {
 			how = "under load"
 			load()
 		}
-		if w.run(w.now + jobRound); round == jobRounds {
+		w.run(w.now + jobRound)
+		if round == jobRounds {
 			w.fail(checker, "%s\nthat is after %v %s", text, jobRounds*jobRound, how)
 			break
 		}

@@ -87,7 +87,8 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 	case replica.ClockRead:
 		st.work = crowd.Pushes
 	case replica.NotificationDone:
-		if in.Outcome, in.Why = replica.Failed, "500"; in.ID%2 == 0 {
+		in.Outcome, in.Why = replica.Failed, "500"
+		if in.ID%2 == 0 {
 			in.Outcome, in.Why = replica.Gone, "410"
 		}
 		st.work, st.fail = crowd.Pushes, func() { s.step(in) }
@@ -126,7 +127,8 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 // Watch ends the stage that is held back, unless its server has died.
 func (c *JobCluster) Watch(work crowd.Work) {
 	st := c.held
-	if c.watched, c.held = work, nil; st != nil && st.server.Life == st.life {
+	c.watched, c.held = work, nil
+	if st != nil && st.server.Life == st.life {
 		st.server.later(0, "stage-ends", func() {
 			c.w.say(tape.Node(st.server.ID), "%s %s", tape.Resumed, st.text)
 			st.resume()
@@ -187,7 +189,8 @@ func (c *JobCluster) cutOff(s *Server, meanwhile func()) {
 	cut(false)
 	goal := raft.Index(len(w.Checks.Log))
 	w.runUntil(time.Second, func() bool { return s.Status.Applied >= goal })
-	if w.MarkIf(len(s.installed) > installed, snapshotInStage, s.Name); led && c.r.UpTo(3) > 0 {
+	w.MarkIf(len(s.installed) > installed, snapshotInStage, s.Name)
+	if led && c.r.UpTo(3) > 0 {
 		w.run(w.now + timing.Heartbeat)
 		if lead := c.leader(); lead != nil {
 			lead.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}})

@@ -78,7 +78,8 @@ func (w *World) meetSuccessors(first uint64) {
 		next := scenes[(first+i)%uint64(len(scenes))]
 		w.announce("%s", next.story)
 		sc := w.newSuccessorScene(next.story, w.Roll("successor", first+i))
-		if sc.restart(sc.servers); w.calm() {
+		sc.restart(sc.servers)
+		if w.calm() {
 			next.play(sc)
 			sc.checkEnd()
 		}
@@ -120,7 +121,8 @@ func (sc *successorScene) replacedWhileDown() {
 		sc.lose(o)
 	}
 	sc.restart(sc.servers[lost:])
-	if sc.replaced = true; sc.roll.UpTo(3) > 0 {
+	sc.replaced = true
+	if sc.roll.UpTo(3) > 0 {
 		sc.proof.InPlace = new(sc.signer.server.kept)
 	}
 	sc.appear(sc.proof.InPlace == nil || sc.roll.UpTo(4) == 0)
@@ -248,7 +250,8 @@ func (sc *successorScene) call(o *oldServer, after time.Duration) {
 // ---- The checks.
 
 func (sc *successorScene) checkStop(o *oldServer) {
-	if sc.w.Mark(StoppedForGood, o.server.Name); !sc.replaced {
+	sc.w.Mark(StoppedForGood, o.server.Name)
+	if !sc.replaced {
 		sc.w.fail("restore", "n%d stops for good, and must not: %s", o.server.ID, sc.story)
 	}
 }

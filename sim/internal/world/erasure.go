@@ -85,7 +85,8 @@ func dropMostFaults(p *plan.Plan, r *plan.Roll) {
 // purges carries out the purge that a step asks for. It takes as long as some reads, beside everything else.
 func (s *Server) purges(out *replica.Output) {
 	w := s.w
-	if s.Disk.Freed.Kept = w.Plan.HasErasure(); out.Purge == nil {
+	s.Disk.Freed.Kept = w.Plan.HasErasure()
+	if out.Purge == nil {
 		return
 	}
 	answer := replica.Purged{Through: out.Purge.Through}

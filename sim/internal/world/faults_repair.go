@@ -55,7 +55,8 @@ func (w *World) rotLog(f plan.Fault) {
 				disk.LoseEntry(s.Disk, last-raft.Index(r.UpTo(int(last-i))))
 			}
 		}
-		if loseBehind(s.Disk.Applied); f.Arg&2 != 0 {
+		loseBehind(s.Disk.Applied)
+		if f.Arg&2 != 0 {
 			disk.LoseRow(s.Disk, r)
 		}
 		if f.Arg&4 != 0 {

@@ -151,7 +151,8 @@ func (t *transfer) finish(f *chat.File) {
 // move begins anew at some server that the client reaches.
 func (t *transfer) move() {
 	c, w := t.c, t.c.World
-	if t.goAway(); t.tries >= transferTries && !(t.persists && w.healed) {
+	t.goAway()
+	if t.tries >= transferTries && !(t.persists && w.healed) {
 		t.end(nil)
 		return
 	}
@@ -183,7 +184,8 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 		if over || !c.up || c.life != life {
 			return
 		}
-		switch over = true; {
+		over = true
+		switch {
 		case r.Class == session.Applied:
 			applied(r)
 		case r.Class == session.Rejected, r.Code == string(session.NoSession), r.Code == string(replica.OlderServer):
@@ -205,7 +207,8 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 		if over {
 			return
 		}
-		if over = true; s.Up && s.Life == serverLife {
+		over = true
+		if s.Up && s.Life == serverLife {
 			s.take(replica.Hangup{Conn: conn})
 		}
 		t.move()

@@ -39,7 +39,8 @@ func fileFaultTypes() []FaultType {
 	after := func(m plan.Mark, aim func(*plan.Roll, *plan.Plan, *plan.Fault)) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 		return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 			aim(r, p, f)
-			if f.Arg = uint64(r.UpTo(12)); r.UpTo(3) > 0 {
+			f.Arg = uint64(r.UpTo(12))
+			if r.UpTo(3) > 0 {
 				f.When, f.Nth, f.At = m, r.LogUpTo(8), f.At/2
 			}
 		}
@@ -167,7 +168,8 @@ func (w *World) ruinFile(f plan.Fault) {
 	file := w.someStoredFile(f)
 	for _, s := range w.Servers {
 		if file != nil && uint64(s.ID) != f.Arg {
-			if s.ruin(file.Key(), s.ID%2 == 0); f.ID%2 == 0 {
+			s.ruin(file.Key(), s.ID%2 == 0)
+			if f.ID%2 == 0 {
 				s.verifyFiles()
 			}
 		}
@@ -189,7 +191,8 @@ func (w *World) unmountFiles(f plan.Fault) {
 		if !w.files.on || s != target && f.Arg%2 == 0 {
 			continue
 		}
-		if s.mountedFrom = max(s.mountedFrom, w.now+time.Duration(f.For)); s.Up && !s.transfers.away {
+		s.mountedFrom = max(s.mountedFrom, w.now+time.Duration(f.For))
+		if s.Up && !s.transfers.away {
 			s.later(0, "unmount", s.listFiles)
 		}
 	}

@@ -79,7 +79,8 @@ func (w *World) settleFiles() {
 	}
 	giveUp := w.repeating(w.giveUpFiles)
 	for end := w.now + filesLimit; w.failure == nil && !w.atlas.excused() && w.misplaced() != ""; w.run(w.now + 200*time.Millisecond) {
-		if giveUp(); w.now > end {
+		giveUp()
+		if w.now > end {
 			w.fail("files", "%s\nthat is %v after all has healed", w.misplaced(), filesLimit)
 		}
 	}

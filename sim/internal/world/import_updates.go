@@ -33,7 +33,8 @@ func (im *importer) stepsFor(ch *importedChannel) (steps []chat.ImportMessage) {
 			step.Late.Basis = v.Basis(x.Seq)
 			steps = append(steps, step)
 		case x.Seq > uint64(len(there)):
-			if step.Late.Basis = v.Basis(x.Root); isErased(x.Root) {
+			step.Late.Basis = v.Basis(x.Root)
+			if isErased(x.Root) {
 				step.Root, step.Placement, step.Late.Basis = 0, chat.InConversation, chat.ImportBasis{}
 			}
 			steps = append(steps, step)

@@ -77,7 +77,8 @@ func NotificationFaults() Feature {
 
 func notificationFaultTypes() []FaultType {
 	anOutage := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-		if f.Arg = uint64(r.UpTo(1000)); r.UpTo(2) == 0 { // under the other faults a world may get few messages
+		f.Arg = uint64(r.UpTo(1000))
+		if r.UpTo(2) == 0 { // under the other faults a world may get few messages
 			f.When, f.Nth, f.At = coverage.AlertRaised, r.LogUpTo(32), 0
 		}
 	}

@@ -90,7 +90,8 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	var orders []crowd.Order
 	for _, d := range devices[1:] {
 		for _, alert := range d.Account.WaitingAlerts() {
-			if w.calls++; alert.Author == devices[0].Account.UID {
+			w.calls++
+			if alert.Author == devices[0].Account.UID {
 				orders = append(orders, crowd.Order{Device: devices[0].ID, Command: chat.Edit{In: chat.Where{ID: alert.Conversation}, Seq: alert.Seq, Body: fmt.Sprint("e", w.calls)}})
 			}
 		}
@@ -110,7 +111,8 @@ func (w *World) hangOneService(devices []*chatmodel.Device) {
 
 // killBeforeNotifying writes more messages than a conversation keeps, in half of the worlds.
 func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
-	if w.writeToAll(devices[:1], 1+int(w.Plan.Seed%2)*17); w.failure == nil {
+	w.writeToAll(devices[:1], 1+int(w.Plan.Seed%2)*17)
+	if w.failure == nil {
 		w.announce("the push service is back, and the leader dies")
 		w.push.outages = nil
 		w.kill(w.leader(), 100*time.Millisecond)
@@ -125,7 +127,8 @@ func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 		orders = append(orders, crowd.Order{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
 	}
 	w.commitForDrill(orders)
-	if w.writeToAll(devices[:1], 1); w.failure == nil {
+	w.writeToAll(devices[:1], 1)
+	if w.failure == nil {
 		nap := time.Duration(2+w.Plan.Seed%4) * time.Second / 2
 		w.announce("the leader oversleeps")
 		w.leader().oversleep(nap)

@@ -21,7 +21,8 @@ import (
 func MemberChanges() Feature {
 	early := func(args ...uint64) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 		return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-			if someServer(r, p, f); r.UpTo(4) == 0 {
+			someServer(r, p, f)
+			if r.UpTo(4) == 0 {
 				f.On = plan.TheLeader
 			}
 			if len(p.Older) > 0 && r.UpTo(2) == 0 { // before it is upgraded

@@ -40,7 +40,8 @@ func WrongJoins() Feature {
 		return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.At, f.Arg = f.At/2, uint64(r.UpTo(n)) }
 	}
 	aMistake := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
-		if someServer(r, p, f); r.UpTo(3) > 0 {
+		someServer(r, p, f)
+		if r.UpTo(3) > 0 {
 			moments := []plan.Mark{coverage.NewcomerStarts, coverage.NewcomerStarts, coverage.TransferBegun, coverage.JointAppended}
 			f.On, f.When, f.Nth, f.At = plan.ThatOne, moments[r.UpTo(len(moments))], r.LogUpTo(3), 0
 		}
@@ -162,7 +163,8 @@ func (w *World) joinOlder(f plan.Fault) {
 		older.Level -= 1 + uint8(f.Arg%3) + uint8(f.ID%2)
 		w.After(0, "change", f.ID, func() {
 			if lead := w.leader(); f.Arg >= 3 && !w.healed && lead != nil && !lead.Older {
-				if lead.ask(replica.Call{Query: replica.Require{Level: chat.NewestLevel}}); lead.Up {
+				lead.ask(replica.Call{Query: replica.Require{Level: chat.NewestLevel}})
+				if lead.Up {
 					lead.ask(replica.Call{Query: older})
 				}
 			}

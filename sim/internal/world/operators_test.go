@@ -72,7 +72,8 @@ func TestChangesAreTimedWithoutOpenDevices(t *testing.T) {
 	p.Spares, p.Faults = 2, []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
 	w := start(p)
 	w.dismiss()
-	if w.timeChanges(); w.failure != nil || !slices.ContainsFunc(w.Checks.Log, isVoid) {
+	w.timeChanges()
+	if w.failure != nil || !slices.ContainsFunc(w.Checks.Log, isVoid) {
 		t.Errorf("no write was timed among %d entries; failure: %v", len(w.Checks.Log), w.failure)
 	}
 }

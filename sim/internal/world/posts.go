@@ -52,7 +52,8 @@ func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
 
 // Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is another post.
 func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
-	if binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next())); q.Command != nil {
+	binary.BigEndian.PutUint64(q.Key[:], c.World.Identifier(r.Next()))
+	if q.Command != nil {
 		q.Key[4] ^= 0x5a // the Web API shares no key with webhooks
 	}
 	if hasKey {

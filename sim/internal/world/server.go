@@ -126,7 +126,8 @@ func (s *Server) start() {
 	s.scanFiles()
 	s.recallLevels()
 	w.greet(s)
-	if s.giveSpareKey(); !s.Up {
+	s.giveSpareKey()
+	if !s.Up {
 		return
 	}
 	if s.looking {

@@ -42,7 +42,8 @@ func (s *Server) learn(c *raft.Members) {
 	if c.Index <= s.view.Index {
 		return
 	}
-	if s.view = c; c.Removed(s.ID) {
+	s.view = c
+	if c.Removed(s.ID) {
 		w.After(0, "removed", uint64(s.ID), s.retire)
 		return
 	}

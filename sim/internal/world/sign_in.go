@@ -62,7 +62,8 @@ func (s *Server) askProvider(timedOut replica.Input, request func() replica.Inpu
 	w, life := s.w, s.Life
 	w.After(s.shellDelay(), "provider", uint64(s.ID), func() {
 		answer, delay := timedOut, timing.ProviderTimeout
-		if w.signIns.checked++; w.now >= w.signIns.awayUntil {
+		w.signIns.checked++
+		if w.now >= w.signIns.awayUntil {
 			answer, delay = request(), time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300))*time.Millisecond
 		} else if w.Mark(providerSilent, s.Name); w.signIns.loses {
 			request()
@@ -105,7 +106,8 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 		return
 	}
 	w.Checks.Show(in, p)
-	switch in.Secret, in.Way, typed.proof = true, p.Way, p; p.Way {
+	in.Secret, in.Way, typed.proof = true, p.Way, p
+	switch p.Way {
 	case chat.BySinglePassword:
 		in.Way, typed.old = chat.ByPassword, check.TokenText(p.Secret)
 	case chat.ByRescue:

@@ -86,7 +86,8 @@ func (s *Session) AllPages(ctx context.Context, after func(chat.Summary) replica
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, l.Conversations...); !l.More {
+		all = append(all, l.Conversations...)
+		if !l.More {
 			return all, nil
 		}
 	}

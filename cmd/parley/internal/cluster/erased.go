@@ -63,7 +63,8 @@ func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, al
 // dropCopies takes what is erased out of the profile's files. inbox is nil unless the caller has it open.
 func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasedNews, inbox *profile.Inbox) error {
 	x := &event.Erased{InHistory: inHistory(link, news.pos.Epoch)}
-	if x.Add(news.Erasures); x.IsEmpty() {
+	x.Add(news.Erasures)
+	if x.IsEmpty() {
 		return nil
 	}
 	mark, pos := s.Profile.ErasedMark(uid), uint64(news.pos.Index)
@@ -183,7 +184,8 @@ func (s *Session) erasedPart(ctx context.Context, in chat.Where) (words string, 
 		return "", 0
 	}
 	c := reply.Listing.Conversations[0]
-	if words = fmt.Sprintf("the messages up to number %d are erased", c.Erased); c.RetentionSec > 0 {
+	words = fmt.Sprintf("the messages up to number %d are erased", c.Erased)
+	if c.RetentionSec > 0 {
 		words += "; they are kept here for " + overview.Retention(c.RetentionSec)
 	}
 	return words, c.Erased

@@ -205,7 +205,8 @@ const SettleWithin = 3 * time.Second
 // is received: until then others find the queue full, and may be told that their messages were not delivered.
 func (r *Reader) Release() (leave func()) {
 	f, n := r.Feed, r.Inbox.Cursor
-	if r.Feed, r.Pushes = nil, nil; f == nil {
+	r.Feed, r.Pushes = nil, nil
+	if f == nil {
 		return func() {}
 	}
 	return func() {
@@ -288,7 +289,8 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		p = <-r.Pushes
 	}
 	r.complete(ctx, events[stored:])
-	if r.followErasures(ctx, events[stored:]); ack.N == 0 {
+	r.followErasures(ctx, events[stored:])
+	if ack.N == 0 {
 		return nil, nil
 	}
 	if err := r.Inbox.Store(events[stored:], ack.N, r.Feed.Anchor()); err != nil {
@@ -462,7 +464,8 @@ func (r *Reader) Receive(ctx context.Context) error {
 		}
 		inTime, cancel := context.WithTimeout(ctx, r.session.Settings.Timeout)
 		err := r.Feed.Settle(inTime, r.Inbox.Cursor)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return ctx.Err() // what has come can be shown
 		}
 	}

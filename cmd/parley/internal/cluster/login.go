@@ -81,7 +81,8 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 }
 
 func (s *Session) awaitLogin(ctx context.Context, r client.Request, name string, c Login) (replica.Reply, error) {
-	if r.Invite = c.Invite; c.Rescue {
+	r.Invite = c.Invite
+	if c.Rescue {
 		r.Way = chat.ByRescue
 	}
 	return s.AwaitWith(ctx, r, problem.Details{Name: name}, c.Password, c.Proof)
@@ -270,7 +271,8 @@ func (s *Session) ForgetClosed() {
 func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string, browser bool) (reply replica.Reply, gone bool, err error) {
 	request := client.Request{Command: chat.DeleteAccount{Erase: erase}, Password: password}
 	if browser {
-		if request.Way, err = chat.ByFreshProof, s.Prove(ctx, "", Proof{Browser: true}); err != nil {
+		request.Way, err = chat.ByFreshProof, s.Prove(ctx, "", Proof{Browser: true})
+		if err != nil {
 			return reply, false, err
 		}
 	}

@@ -58,7 +58,8 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 	case chat.DeleteAccount:
 		s.ShowDone(s.AccountObject("deleted", 0), render.AccountDeleted)
 		uid := s.Profile.Device.UID
-		if s.Warn("the files of this device stay", s.Profile.Forget()); c.Erase {
+		s.Warn("the files of this device stay", s.Profile.Forget())
+		if c.Erase {
 			s.DropAccount(uid, nil)
 		}
 	default:

@@ -78,7 +78,8 @@ const approveWithin = 10 * time.Minute
 
 // AwaitWith is Await for a request that needs a password, a proof, or both.
 func (s *Session) AwaitWith(ctx context.Context, r client.Request, d problem.Details, password string, p Proof) (replica.Reply, error) {
-	switch r.Password = password; {
+	r.Password = password
+	switch {
 	case p.Browser:
 		return s.awaitApproval(ctx, r, d)
 	case p.Enrolment != nil:

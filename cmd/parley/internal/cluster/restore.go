@@ -167,7 +167,8 @@ func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	if len(f.Missing) == 0 {
 		return nil
 	}
-	if lines = []string{f.String()}; audited != profile.AuditIsDue {
+	lines = []string{f.String()}
+	if audited != profile.AuditIsDue {
 		lines[0] = "the cluster was restored to an earlier time; " + lines[0]
 	}
 	for _, r := range f.Missing[:min(len(f.Missing), mostLost)] {

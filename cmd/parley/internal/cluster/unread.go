@@ -42,7 +42,8 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 	var wanted wantedMessages
 	for i := range events {
 		if e := &events[i]; e.HasText() {
-			if wanted.add(e, e.Seq); e.Quote != nil {
+			wanted.add(e, e.Seq)
+			if e.Quote != nil {
 				wanted.add(e, e.ReplyTo)
 			}
 		}
@@ -63,7 +64,8 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 			e.Names[0] = now.Names[0] // it may have been renamed
 		}
 		for _, now := range []event.Event{now, present[event.Place{Members: e.Members, Seq: e.ReplyTo}]} {
-			if now.Epoch, now.Former = e.Epoch, e.Former; !blocks.hideEdit(ctx, &now) {
+			now.Epoch, now.Former = e.Epoch, e.Former
+			if !blocks.hideEdit(ctx, &now) {
 				if now.Edited {
 					e.Follow(&now)
 				}

@@ -61,7 +61,8 @@ func ResendUnsent(ctx context.Context, s *Session) (r JobResult, _ error) {
 			err = s.Profile.DropUnsent(uid, u)
 		}
 		if err != nil {
-			if r.Failed = err; problem.From(err).Class != "rejected" {
+			r.Failed = err
+			if problem.From(err).Class != "rejected" {
 				break
 			}
 		}

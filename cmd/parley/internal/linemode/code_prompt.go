@@ -30,7 +30,8 @@ func (d *Dialogue) askCode(in codeWanted) (acts []Action) {
 func (d *Dialogue) atCode(line string) []Action {
 	c := d.wanted.login
 	proof, goOn := d.wanted.question.Answer(line)
-	if d.mode, d.wanted, c.Proof = atDoor, nil, proof; !goOn {
+	d.mode, d.wanted, c.Proof = atDoor, nil, proof
+	if !goOn {
 		return []Action{note{"not logged in"}}
 	}
 	return d.work(enter{c})

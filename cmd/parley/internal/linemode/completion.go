@@ -150,7 +150,8 @@ func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []str
 			return names
 		}
 		for _, p := range reply.People.List {
-			if q.After = p.Name; strings.Contains(" "+format.Plain(p.DisplayName), begun) {
+			q.After = p.Name
+			if strings.Contains(" "+format.Plain(p.DisplayName), begun) {
 				names = append(names, p.Name)
 			}
 		}

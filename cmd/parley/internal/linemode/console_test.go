@@ -79,7 +79,8 @@ func TestConsoleKeepsTheLineWhole(t *testing.T) {
 			t.Errorf("screen\n got %q, and %q\nwant %q", got, &m.stderr, want)
 		}
 		m.giveBack()
-		if m.Note("bye"); m.stderr.String() != "parley: bye\n" {
+		m.Note("bye")
+		if m.stderr.String() != "parley: bye\n" {
 			t.Errorf("standard error got %q", &m.stderr)
 		}
 	})
@@ -154,7 +155,8 @@ func TestDetachWaitsForTheFeed(t *testing.T) {
 		m := loggedIn(t, &app.App{})
 		m.Link = link
 		m.attach()
-		if m.detach(); !link.returned {
+		m.detach()
+		if !link.returned {
 			t.Error("the link is still in use")
 		}
 	})
@@ -211,7 +213,8 @@ func TestNewKeysNeedRestart(t *testing.T) {
 		if said("Ctrl+D") {
 			t.Error("a plain outage asks for a restart")
 		}
-		if store("new"); !said(restartForKeys) {
+		store("new")
+		if !said(restartForKeys) {
 			t.Error("new keys are not told")
 		}
 		m.heard(client.Note{Kind: client.NoMajority, Cause: &trust.TLSError{Problem: trust.OtherCluster}})
@@ -219,7 +222,8 @@ func TestNewKeysNeedRestart(t *testing.T) {
 			t.Error("another cluster's key gets no hint")
 		}
 		m.heard(client.Note{Kind: client.ServerBack})
-		if store("newer"); said("Ctrl+D") {
+		store("newer")
+		if said("Ctrl+D") {
 			t.Error("a restart is asked for after the outage")
 		}
 	})

@@ -25,7 +25,8 @@ func ChosenNotice(p *profile.Profile) string {
 // chooseNotice takes up what is chosen: how, or if that is empty what was chosen last.
 func (m *shell) chooseNotice(how string) error {
 	last := ChosenNotice(m.Profile)
-	if m.notice = how; how == "" {
+	m.notice = how
+	if how == "" {
 		m.notice = last
 	}
 	if m.notice == last {

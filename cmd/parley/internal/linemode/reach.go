@@ -30,7 +30,8 @@ func (d *Dialogue) membersCounted(in membersCounted) []Action {
 		return d.unsaid(l.to, l.body)
 	}
 	yes := func(d *Dialogue) []Action { return []Action{send{d.sent.add(l)}} }
-	if d.mode = atWork; in.question == "" {
+	d.mode = atWork
+	if in.question == "" {
 		return yes(d)
 	}
 	no := func(d *Dialogue) []Action { return append(d.unsaid(l.to, l.body), d.dropFiles(l.files)...) }

@@ -110,7 +110,8 @@ func (d *Dialogue) notAMention(line string) []Action {
 // followRename gives the prompt the name under which a message of its room has come.
 func (d *Dialogue) followRename(e *event.Event) {
 	if chat.IsRoom(d.to) && chat.IsRoom(e.Peer()) && chat.UID(e.Conversation) == d.toUID && !e.Former {
-		if d.to = e.Peer(); d.thread.root != 0 {
+		d.to = e.Peer()
+		if d.thread.root != 0 {
 			d.thread.in = d.to
 		}
 	}

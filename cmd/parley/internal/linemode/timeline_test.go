@@ -98,7 +98,8 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 			t.Errorf("%.20q vanishes: %t", line, got)
 		}
 	}
-	if d.vanishes("hi"); len(d.sent.under) != 0 {
+	d.vanishes("hi")
+	if len(d.sent.under) != 0 {
 		t.Error("asking whether a line is a message sends it")
 	}
 }

@@ -64,7 +64,8 @@ func TestDraftWithoutLinks(t *testing.T) {
 		t.Errorf("saving as a link: %v", err)
 	}
 	ok(t, d.rename(filepath.Join(dir, "b")))
-	if d.Close(); !slices.Equal(namesIn(t, dir), []string{"a", "b"}) {
+	d.Close()
+	if !slices.Equal(namesIn(t, dir), []string{"a", "b"}) {
 		t.Errorf("the folder has %q", namesIn(t, dir))
 	}
 }
@@ -78,7 +79,8 @@ func TestCopyOfStream(t *testing.T) {
 	sp := Spool{Dir: t.TempDir(), Limit: 100, Progress: io.Discard}
 	s, err := sp.Read(t.Context(), endless{})
 	ok(t, err)
-	if ok(t, s.Close()); s.Size() != 101 {
+	ok(t, s.Close())
+	if s.Size() != 101 {
 		t.Errorf("the copy has %d bytes", s.Size())
 	}
 	silent, w := io.Pipe()

@@ -52,7 +52,8 @@ func (s sentence) aboutFile(code, label string) sentence {
 func OfTransfer(err error, name string) error {
 	d := Details{File: name}
 	if refusal, ok := errors.AsType[*client.FileError](err); ok {
-		if d.Label = refusal.Label; refusal.Why != "" {
+		d.Label = refusal.Label
+		if refusal.Why != "" {
 			d.Why = errors.New(refusal.Why)
 		}
 		p := Refusal(session.Rejected, refusal.Code, d)

@@ -399,7 +399,8 @@ func OfOutcome(o client.Outcome, d Details) error {
 			d.Why = &client.FeedEndedError{Why: replica.NoSession, By: o.Reply.Why}
 		}
 		d.Label, d.Since, d.date = o.Reply.Result.Label, o.Reply.Result.Since, o.Reply.Result.Recreated
-		if d.root = o.Reply.Result.Seq; o.Reply.Code == string(chat.CodesLocked) {
+		d.root = o.Reply.Result.Seq
+		if o.Reply.Code == string(chat.CodesLocked) {
 			d.afterMs = int64(o.Reply.Result.Seq) * 1000
 		}
 		return Refusal(o.Reply.Class, o.Reply.Code, d)

@@ -256,7 +256,8 @@ func (in *Inbox) rewrite() error {
 		}
 	}
 	for _, f := range folders {
-		if f.stale = false; f.Bytes == 0 && len(f.entries) == 0 {
+		f.stale = false
+		if f.Bytes == 0 && len(f.entries) == 0 {
 			delete(in.folders, f.Members)
 		}
 	}

@@ -108,7 +108,8 @@ func allRooms(ctx context.Context, s *cluster.Session) (all []chat.RoomOverview,
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, page.Rooms...); !page.More || len(page.Rooms) == 0 {
+		all = append(all, page.Rooms...)
+		if !page.More || len(page.Rooms) == 0 {
 			return all, nil
 		}
 	}

@@ -61,7 +61,8 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 		} else {
 			err = s.Show(lostShape(r), r.String())
 		}
-		if r.Closed = true; err == nil && (resend || dismiss) {
+		r.Closed = true
+		if err == nil && (resend || dismiss) {
 			err = s.Profile.AppendReceipt(r)
 		}
 		if err != nil && problem.From(err).Class != "rejected" {

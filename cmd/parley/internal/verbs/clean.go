@@ -102,7 +102,8 @@ func cleanUp(cmd chat.Command, name string, spared func(uint64) string, words fu
 			}
 			r := &reply.Result
 			did.Rooms, did.Memberships, did.Pos = did.Rooms+r.Seq, did.Memberships+r.Discarded, uint64(reply.Pos.Index)
-			if did.Spared = r.Queued; r.Seq+r.Discarded == 0 {
+			did.Spared = r.Queued
+			if r.Seq+r.Discarded == 0 {
 				result := cluster.Decided(reply, did, words(did))
 				if did.Spared > 0 {
 					result.Notes = []string{spared(did.Spared)}

@@ -129,7 +129,8 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 				continue
 			}
 			s.Warn("not saved", r.Failed) // only the last failure ends the command
-			if r.Failed = err; !problem.HasCode(err, string(chat.LostFile)) {
+			r.Failed = err
+			if !problem.HasCode(err, string(chat.LostFile)) {
 				break
 			}
 		}
@@ -150,7 +151,8 @@ func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e 
 	if e, err = s.MessageToAnswer(ctx, m.name, m.seq); err != nil || len(e.Files) > 0 {
 		return e, err
 	}
-	if none.Text = fmt.Sprintf("message %d has no files", m.seq); e.Unsent() {
+	none.Text = fmt.Sprintf("message %d has no files", m.seq)
+	if e.Unsent() {
 		none.Text = fmt.Sprintf("message %d was %s", m.seq, render.Fate(e.AsQuote()))
 	}
 	return e, none

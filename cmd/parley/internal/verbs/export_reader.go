@@ -167,7 +167,8 @@ func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, err
 		return c, err
 	}
 	for _, m := range l.Members {
-		if c.Members = append(c.Members, r.note(m.UID, m.Name)); m.Owner {
+		c.Members = append(c.Members, r.note(m.UID, m.Name))
+		if m.Owner {
 			c.Owners = append(c.Owners, m.UID)
 		}
 	}
@@ -202,7 +203,8 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 				r.note(t.Messages[i].Author, t.Author(i))
 			}
 			for i := 0; i < len(t.Messages) && t.Messages[i].Seq <= sum.Last; i++ {
-				if progress.From(r.ctx).Add(1); !yield(r.message(&t.Messages[i]), nil) {
+				progress.From(r.ctx).Add(1)
+				if !yield(r.message(&t.Messages[i]), nil) {
 					return
 				}
 			}

@@ -34,7 +34,8 @@ func hintFaults(texts []hinttest.Text) (faults []string, commands int) {
 // Every parley command in a string of the programs or in the manual exists, and has what it needs.
 func TestNamedCommandsExist(t *testing.T) {
 	faults, commands := hintFaults(hinttest.Texts(t, repository))
-	if t.Log(commands, "commands"); len(faults) > 0 || commands < 200 {
+	t.Log(commands, "commands")
+	if len(faults) > 0 || commands < 200 {
 		t.Errorf("among %d commands:\n%s", commands, strings.Join(faults, "\n"))
 	}
 }

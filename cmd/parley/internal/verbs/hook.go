@@ -311,7 +311,8 @@ func takeHook(newURL bool) hookJob {
 				p.Text, p.Hint = "a guest cannot take over a webhook, and only members of a private room can get a new URL for it", "ask an owner of the room"
 				return r, p
 			}
-			if taken.By, taken.Pos = s.Profile.Device.Account, uint64(reply.Pos.Index); newURL {
+			taken.By, taken.Pos = s.Profile.Device.Account, uint64(reply.Pos.Index)
+			if newURL {
 				return showURL(taken, err)
 			}
 			return cluster.Decided(reply, taken, safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName))), err

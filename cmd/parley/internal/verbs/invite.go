@@ -195,7 +195,8 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 				return err
 			}
 			if strings.Contains(text, "/reset#") { // a personal invite is one
-				if c.Claims = true; c.Browser {
+				c.Claims = true
+				if c.Browser {
 					return problem.Usage("--browser does not go with a personal invite: open that in the browser")
 				}
 				return useResetLink(cmd.Context(), a, text, c, pw)

@@ -41,7 +41,8 @@ func listMentions(limit int) cluster.Job {
 		if limit == 0 || len(list) < limit {
 			r.Notes = unlistedMentions(s, rooms, list)
 		}
-		if r.AddMessages(s.Painter(), list); len(list)+len(r.Notes) == 0 {
+		r.AddMessages(s.Painter(), list)
+		if len(list)+len(r.Notes) == 0 {
 			r.Notes = []string{"nobody has mentioned you"}
 		}
 		return r, err

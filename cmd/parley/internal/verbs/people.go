@@ -266,7 +266,8 @@ func directory(ctx context.Context, s *cluster.Session) (all []chat.Person, _ er
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, page.List...); !page.More || len(page.List) == 0 {
+		all = append(all, page.List...)
+		if !page.More || len(page.List) == 0 {
 			return all, nil
 		}
 	}

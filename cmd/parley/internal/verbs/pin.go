@@ -77,7 +77,8 @@ func listPins(name string, limit int) cluster.Job {
 			return r, err
 		}
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Pins, In: chat.ParseWhere(name)}, limit, nil)
-		if r.AddMessages(s.Painter(), list); len(list) == 0 {
+		r.AddMessages(s.Painter(), list)
+		if len(list) == 0 {
 			r.Notes = []string{"nothing is pinned"}
 		}
 		return r, err

@@ -324,7 +324,8 @@ func nameColumns(list []chat.Summary) (width int) {
 func showTopic(room string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		c, err := s.Summary(ctx, room)
-		if r.Add(render.RoomObject(c), safe.Text(c.Topic)); c.Topic == "" {
+		r.Add(render.RoomObject(c), safe.Text(c.Topic))
+		if c.Topic == "" {
 			r.Notes = []string{room + " has no topic"}
 		}
 		return r, err

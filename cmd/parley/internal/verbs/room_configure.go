@@ -249,7 +249,8 @@ func archivedRooms(ctx context.Context, s *cluster.Session, name string) (joined
 	}
 	for _, c := range mine {
 		if c.Archived && format.SameName(c.Name, name) {
-			if joined = append(joined, c.ID); c.Owner {
+			joined = append(joined, c.ID)
+			if c.Owner {
 				managed = append(managed, c.ID)
 			}
 		}

@@ -112,7 +112,8 @@ func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limi
 	var list []event.Event
 	end := render.SearchJSON{V: 1, T: "search", More: true}
 	for end.More && (limit == 0 || len(list) < limit) {
-		if q.Limit = cluster.HistoryPage; limit > 0 {
+		q.Limit = cluster.HistoryPage
+		if limit > 0 {
 			q.Limit = min(cluster.HistoryPage, limit-len(list))
 		}
 		reply, err := s.Query(ctx, q, problem.Details{Name: q.In})

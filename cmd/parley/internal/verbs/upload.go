@@ -184,7 +184,8 @@ func uploadFiles(ctx context.Context, s *cluster.Session, list []outgoing, keys 
 		}
 		end := showStep(ctx, "uploading", f.name, f.Size())
 		stored, err := s.Link.Upload(ctx, u)
-		if end(); errors.As(err, new(*fs.PathError)) || errors.Is(err, localfile.ErrChanged) {
+		end()
+		if errors.As(err, new(*fs.PathError)) || errors.Is(err, localfile.ErrChanged) {
 			err = f.unreadable(err)
 		}
 		if err != nil {
@@ -316,7 +317,8 @@ func describeFiles(ctx context.Context, list []outgoing) (files []event.File, _ 
 	for _, f := range list {
 		end := showStep(ctx, "reading", f.name, f.Size())
 		sum, err := f.Sum(ctx, counter{progress.From(ctx)})
-		if end(); err != nil {
+		end()
+		if err != nil {
 			return nil, f.unreadable(err)
 		}
 		files = append(files, event.File{Name: f.name, Size: f.Size(), SHA256: hex.EncodeToString(sum[:])})

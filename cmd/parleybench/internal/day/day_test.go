@@ -90,7 +90,8 @@ func TestSearchFindsTheHighestRate(t *testing.T) {
 		var steps []Step
 		search(func(rate float64) Step {
 			s := Step{Rate: rate}
-			if s.Latency.Count = 1; rate > most || len(steps)%2 == 0 {
+			s.Latency.Count = 1
+			if rate > most || len(steps)%2 == 0 {
 				s.Latency.P99 = LimitMs
 			}
 			steps = append(steps, s)

@@ -76,7 +76,8 @@ func (r *Relay) pass(to net.Conn, from io.Reader, oneWay time.Duration) {
 	defer close(line)
 	for buffer := make([]byte, 64<<10); ; {
 		n, err := from.Read(buffer)
-		if line <- (packet{time.Now().Add(oneWay), slices.Clone(buffer[:n])}); err != nil {
+		line <- (packet{time.Now().Add(oneWay), slices.Clone(buffer[:n])})
+		if err != nil {
 			return
 		}
 	}

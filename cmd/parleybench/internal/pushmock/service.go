@@ -101,7 +101,8 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.counts.Open--; r.Context().Err() == nil {
+	s.counts.Open--
+	if r.Context().Err() == nil {
 		round.take(device, body)
 		w.WriteHeader(http.StatusCreated)
 	}
@@ -130,7 +131,8 @@ func (r *Round) take(device int, body []byte) {
 	if r == nil || device < 0 || device >= len(r.bodies) || r.bodies[device] != nil {
 		return
 	}
-	if r.bodies[device], r.Last = body, time.Now(); r.First.IsZero() {
+	r.bodies[device], r.Last = body, time.Now()
+	if r.First.IsZero() {
 		r.First = r.Last
 	}
 	if r.left--; r.left == 0 {

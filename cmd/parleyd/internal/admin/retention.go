@@ -160,7 +160,8 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 	if warning == "" {
 		return nil
 	}
-	if fmt.Fprintln(io.Err, warning); f.yes {
+	fmt.Fprintln(io.Err, warning)
+	if f.yes {
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {

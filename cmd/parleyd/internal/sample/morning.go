@@ -45,7 +45,8 @@ func (t *team) writeMorning() {
 	maxi.say("ada,kwame,maximiliane,nora", "Lunch at half past twelve?")
 	nora.say("ada,kwame,maximiliane,nora", "Yes. The noodle place has opened again.")
 	for _, p := range []person{ada, nora, kwame, maxi} {
-		if p.do(chat.Logout{}); p.client != nil {
+		p.do(chat.Logout{})
+		if p.client != nil {
 			t.check("sign out", p.client.Close())
 		}
 	}

@@ -64,7 +64,8 @@ func (l *logWriter) run() {
 		if gone > 0 {
 			text = append(l.missing(gone), text...)
 		}
-		if failed = 0; len(text) > 0 {
+		failed = 0
+		if len(text) > 0 {
 			if _, err := l.w.Write(text); err != nil {
 				failed = gone + 1
 			}

@@ -252,7 +252,8 @@ func (m *addressMemory) probe(ctx context.Context, names ...string) {
 	for _, name := range names {
 		if address := m.value(name); address != "" && address != setup.Off {
 			l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
-			if m.failed[name] = err; err == nil {
+			m.failed[name] = err
+			if err == nil {
 				_ = l.Close()
 			}
 		}
@@ -334,7 +335,8 @@ func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) f
 
 // leave remembers the flags for the first start of a server that was just made. A service may bind ports that this user may not.
 func (m *addressMemory) leave(ctx context.Context, complain func(text string, err error)) {
-	if m.probe(ctx, setup.PortFlags...); m.changes["listen"] != "" {
+	m.probe(ctx, setup.PortFlags...)
+	if m.changes["listen"] != "" {
 		m.probe(ctx, "listen")
 	}
 	for name, err := range m.failed {

@@ -57,7 +57,8 @@ func TestRememberedFlagsOfEachStart(t *testing.T) {
 			}
 			if want, fails := strings.CutPrefix(start[1], "error: "); fails {
 				var said strings.Builder
-				if cli.Report(err, &said); !strings.Contains(said.String(), want) {
+				cli.Report(err, &said)
+				if !strings.Contains(said.String(), want) {
 					t.Errorf("%s: %q ends with %q, want %q", what, start[0], &said, want)
 				}
 			} else if err != nil || strings.Join(got, " ") != want || (f.web.serve == nil) != strings.Contains(want, "--web off") {

@@ -67,7 +67,8 @@ func Remember(data string, changes Remembered) error {
 		if !utf8.ValidString(value) { // JSON would keep another text
 			return fmt.Errorf("%q is not UTF-8", value)
 		}
-		if next[name] = value; value == "" {
+		next[name] = value
+		if value == "" {
 			delete(next, name)
 		}
 	}

@@ -61,7 +61,8 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 func loadRows(ctx context.Context, dir string, home *realnet.Home, snapshot replica.Snapshot, from replica.Pieces) (*exportRows, error) {
 	end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
 	err := realnet.RestoreStore(dir, home, snapshot, from)
-	if end(); err != nil {
+	end()
+	if err != nil {
 		return nil, err
 	}
 	rows := &exportRows{
@@ -172,7 +173,8 @@ func (r *exportRows) messages(ctx context.Context, id chat.ConversationID, first
 				for _, reaction := range page[i].Reactions {
 					m.Reactions = append(m.Reactions, slackexport.Reaction{Emoji: reaction.Emoji, By: reaction.By})
 				}
-				if progress.From(ctx).Add(1); !yield(m, nil) {
+				progress.From(ctx).Add(1)
+				if !yield(m, nil) {
 					return
 				}
 			}

@@ -14,7 +14,8 @@ func TestExportNamesNoNamesakeInAGroup(t *testing.T) {
 	apply := func(cmd chat.Command) chat.Result {
 		var out chat.Outcome
 		index++
-		if state.ApplyInternal(chat.Stamp{Index: index, Level: chat.NewestLevel}, cmd, &out); out.Result.Code != chat.OK {
+		state.ApplyInternal(chat.Stamp{Index: index, Level: chat.NewestLevel}, cmd, &out)
+		if out.Result.Code != chat.OK {
 			t.Fatalf("%+v: %s", cmd, out.Result.Code)
 		}
 		state.Flush(out.Effects)

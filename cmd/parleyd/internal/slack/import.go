@@ -164,7 +164,8 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 
 // confirm shows a warning, and wants a yes.
 func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error {
-	if fmt.Fprintln(io.Err, warning+"."); yes {
+	fmt.Fprintln(io.Err, warning+".")
+	if yes {
 		return nil
 	}
 	if _, terminal := cli.TerminalOf(io); !terminal {
@@ -280,13 +281,15 @@ func (f *importFlags) invite(ctx context.Context, cluster *realnet.Import, accou
 	line, life, invites := progress.From(ctx), time.Duration(chat.MaxClaimLifeNs), []personalInvite{}
 	defer line.Start("making invites", int64(len(accounts)), progress.Items)()
 	for _, a := range accounts {
-		if line.Add(1); !a.Unclaimed {
+		line.Add(1)
+		if !a.Unclaimed {
 			continue
 		}
 		code, create := trust.NewReset(a.Name, life)
 		asking, stop := context.WithTimeout(ctx, time.Minute)
 		did, err := cluster.Operate(asking, create)
-		switch stop(); {
+		stop()
+		switch {
 		case did.Code == chat.BadReset || did.Code == chat.NoSuchUser || did.Code == chat.Suspended: // claimed, deleted or suspended just now
 		case err != nil:
 			return nil, fmt.Errorf("make the invite for %s: %w", a.Name, err)

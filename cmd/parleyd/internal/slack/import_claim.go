@@ -76,7 +76,8 @@ func storeAddresses(ctx context.Context, cluster *realnet.Import, accounts []sla
 	}
 	defer line.Start("storing addresses", int64(len(accounts)), progress.Items)()
 	for _, a := range accounts {
-		if line.Add(1); !a.Unclaimed {
+		line.Add(1)
+		if !a.Unclaimed {
 			continue
 		}
 		if stored, err := storeAddress(ctx, cluster, uids[a.Name], addresses[a.Name]); err != nil {

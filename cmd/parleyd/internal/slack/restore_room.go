@@ -69,7 +69,8 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 		return err
 	}
 	defer cluster.Close()
-	if r.cluster = cluster; site.Level < chat.Upkeep {
+	r.cluster = cluster
+	if site.Level < chat.Upkeep {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("restoring a room needs feature level %d, and the cluster has %d", chat.Upkeep, site.Level),
 			"once all servers run this version: parleyd upgrade")
 	}
@@ -92,7 +93,8 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 				return err
 			}
 			defer r.then.close()
-			if r.files = files; !r.isOurs(&b.Head) {
+			r.files = files
+			if !r.isOurs(&b.Head) {
 				return cli.Fail(cli.ExitNo, errors.New("the backup is of another cluster, or of a history that a restore has ended"), "give a backup of this cluster")
 			}
 			if err := r.find(room); err != nil {

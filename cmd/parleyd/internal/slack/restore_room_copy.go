@@ -63,7 +63,8 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 				err = c.add(ctx, m)
 			}
 		}
-		if line.Add(int64(len(page))); err != nil {
+		line.Add(int64(len(page)))
+		if err != nil {
 			return err
 		}
 	}
@@ -127,7 +128,8 @@ func (c *roomCopy) flush(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, restoreCallTime)
 	defer stop()
 	did, err := c.cluster.Messages(ctx, c.batch)
-	if c.batch, c.bytes = nil, 0; err != nil {
+	c.batch, c.bytes = nil, 0
+	if err != nil {
 		return fmt.Errorf("restore message %d: %w", did.Seq+c.skipped, err)
 	}
 	return nil

@@ -47,11 +47,13 @@ func askPatiently[R membersTold](ctx context.Context, ask statusAsker[R], addres
 	for again := time.Tick(answerWithin); len(open) > 0; {
 		select {
 		case i := <-ended:
-			if open = slices.DeleteFunc(open, func(a string) bool { return a == addresses[i] }); errs[i] == nil {
+			open = slices.DeleteFunc(open, func(a string) bool { return a == addresses[i] })
+			if errs[i] == nil {
 				latest[addresses[i]] = replies[i]
 			}
 		case <-again:
-			if askAgain(ctx, ask, latest); !worthWaiting(latest, open) {
+			askAgain(ctx, ask, latest)
+			if !worthWaiting(latest, open) {
 				stop()
 			}
 		}

@@ -144,7 +144,8 @@ func ShowDomain(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	v := AskWithKeys(ctx, addresses, keys)
-	switch v.ifNobody = hint; {
+	v.ifNobody = hint
+	switch {
 	case v.Size == 0:
 		return v.verdict()
 	case v.Domain == nil:

@@ -30,7 +30,8 @@ func TestStatusOfErasure(t *testing.T) {
 		v := judgeErasure(&erasure{Last: 9, Purged: 9}, c.third)
 		var reasons, topics []string
 		for _, h := range v.Erasure.MayHold {
-			if reasons = append(reasons, h.Reason); h.Server != "n3" {
+			reasons = append(reasons, h.Reason)
+			if h.Server != "n3" {
 				t.Errorf("%v: names %+v", c.third, h)
 			}
 		}

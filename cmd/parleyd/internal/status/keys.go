@@ -45,7 +45,8 @@ func (v *View) printKeys(w io.Writer) {
 	if len(keys) > 0 {
 		fmt.Fprintf(w, "keys: %s\n", strings.Join(keys, "   "))
 	}
-	if slices.Sort(exposed); len(exposed) > 0 {
+	slices.Sort(exposed)
+	if len(exposed) > 0 {
 		fmt.Fprintf(w, "still without TLS: %s\n", strings.Join(slices.Compact(exposed), ", "))
 	}
 }

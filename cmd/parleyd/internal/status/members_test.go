@@ -17,7 +17,8 @@ func TestLocalAddresses(t *testing.T) {
 		if got := LocalAddresses(&h); !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", listen, got, want)
 		}
-		if h.Members = two[:1]; LocalAddresses(&h) != nil {
+		h.Members = two[:1]
+		if LocalAddresses(&h) != nil {
 			t.Errorf("%s: a server that is alone would look well though nobody reaches it", listen)
 		}
 	}

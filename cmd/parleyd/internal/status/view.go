@@ -169,7 +169,8 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	if r.GetResigning() {
 		d.State = "leaving"
 	}
-	if d.Quarantine, d.differ = r.GetQuarantine(), r.GetDiverged(); d.Quarantine != "" {
+	d.Quarantine, d.differ = r.GetQuarantine(), r.GetDiverged()
+	if d.Quarantine != "" {
 		d.State = "quarantined"
 	}
 	if d.Quarantine == replica.Joining {

@@ -40,7 +40,8 @@ func WarnAdministrators(ctx context.Context, data, listen string, after time.Dur
 		case <-looks.C:
 		}
 		look, ok := lookForWarnings(ctx, data, listen)
-		if look.Now = time.Since(began); !ok {
+		look.Now = time.Since(began)
+		if !ok {
 			continue
 		}
 		for _, warn := range watch.Look(look) {

@@ -15,7 +15,8 @@ func TestProblemsKeepTheirTopics(t *testing.T) {
 		r.Id, r.Members, r.WarningTopics = 1, []*wire.MemberStatus{{Id: 1}}, []string{"certificate"}
 		l, _ := judge(map[uint64]*wire.StatusReply{1: r}, between...).warningLook("n1")
 		for _, w := range l.Seen {
-			if list = append(list, w.Topic); len(w.Text) > chat.MaxWarning {
+			list = append(list, w.Topic)
+			if len(w.Text) > chat.MaxWarning {
 				t.Errorf("%s has %d bytes", w.Topic, len(w.Text))
 			}
 		}

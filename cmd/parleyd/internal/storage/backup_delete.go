@@ -64,7 +64,8 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 			}
 			return stays
 		})
-		if found += len(f.leftovers); d.yes {
+		found += len(f.leftovers)
+		if d.yes {
 			err = errors.Join(err, f.deleteLeftovers(ctx, io))
 			continue
 		}

@@ -195,7 +195,8 @@ func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 			notes[i] = cli.OneLine(notes[i])
 		}
 		s.leftovers.Store(&notes)
-		if lookedWith = plan; slices.ContainsFunc(recallFormerFolders(data), bucket.IsURL) {
+		lookedWith = plan
+		if slices.ContainsFunc(recallFormerFolders(data), bucket.IsURL) {
 			lookAt = time.Now().Add(listBucket)
 		}
 	}

@@ -110,7 +110,8 @@ func TestBackupsThatNobodyPrunesAreNamed(t *testing.T) {
 	n.must(n.folder.deleteLeftovers(t.Context(), cli.Stdio{Out: io.Discard, Err: io.Discard}))
 	n.pass(time.Second)
 	n.leftoversAre("")
-	if n.has(others...); cli.Exists(n.dir, work) {
+	n.has(others...)
+	if cli.Exists(n.dir, work) {
 		t.Error("the unfinished backup of a removed server stays")
 	}
 }

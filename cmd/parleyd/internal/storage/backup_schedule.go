@@ -268,7 +268,8 @@ func (s *Schedule) follow(ctx context.Context, data string, changes setup.Rememb
 		scheduler.settings = settings
 		if plan.own.dir == "" && plan.last == "" { // a server that joins begins with the settings that the cluster was founded with
 			scheduler.report()
-			if catchUp(); ctx.Err() != nil {
+			catchUp()
+			if ctx.Err() != nil {
 				return
 			}
 		}

@@ -99,7 +99,8 @@ func (s *scheduler) step(ctx context.Context) {
 	} else {
 		s.look(ctx)
 	}
-	if s.lookAtFiles(ctx); ctx.Err() != nil {
+	s.lookAtFiles(ctx)
+	if ctx.Err() != nil {
 		return
 	}
 	s.report()
@@ -243,7 +244,8 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	if exit := new(cli.Error); errors.As(err, &exit) && exit.Code == cli.ExitNobody {
 		s.pause = min(s.pause, retryMajority)
 	}
-	if s.retryAt = s.now().Add(s.pause); err != nil {
+	s.retryAt = s.now().Add(s.pause)
+	if err != nil {
 		s.failed = fmt.Errorf("the last attempt has failed: %w", err)
 		s.log.Error("the backup has failed", "err", err, "again in", s.pause)
 		return

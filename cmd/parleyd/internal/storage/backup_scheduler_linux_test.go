@@ -23,7 +23,8 @@ func TestBackupDiskIsNotMounted(t *testing.T) {
 	n.must(syscall.Unmount(n.dir, syscall.MNT_DETACH))
 	n.start(n.data, setup.Remembered{"backups": n.dir})
 	n.pass(day)
-	if n.shows(day+time.Hour, "is not mounted at "+n.dir, ""); len(n.files()) != 1 {
+	n.shows(day+time.Hour, "is not mounted at "+n.dir, "")
+	if len(n.files()) != 1 {
 		t.Errorf("below the mount point are %q", n.files())
 	}
 }

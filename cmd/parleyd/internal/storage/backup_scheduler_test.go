@@ -55,7 +55,8 @@ func (n *nights) start(data string, flags setup.Remembered) {
 	n.scheduler = newScheduler(data, n.home, plan, &backupState{}, slog.New(slog.NewTextHandler(&n.said, nil)))
 	n.now = func() time.Time { return n.clock }
 	n.create = func(_ context.Context, file string) error {
-		if n.tries++; n.fails == nil {
+		n.tries++
+		if n.fails == nil {
 			n.write(file, n.home, n.clock, 10)
 		}
 		return n.fails
@@ -225,7 +226,8 @@ func TestPruningKeepsGoodBackups(t *testing.T) {
 	n.pass(time.Minute)
 	n.has(append(others, first, n.latest())...)
 	n.pass(day, day)
-	if n.has(others...); len(n.files()) != len(others)+3 {
+	n.has(others...)
+	if len(n.files()) != len(others)+3 {
 		t.Errorf("left are %q", n.files())
 	}
 	n.fails = errors.New("no majority")
@@ -275,7 +277,8 @@ func TestVanishingBackupsAreReplacedLessOften(t *testing.T) {
 		_ = os.Remove(n.latest())
 		n.pass(time.Second)
 	}
-	if n.shows(-1, "it is gone", ""); n.tries != 8 {
+	n.shows(-1, "it is gone", "")
+	if n.tries != 8 {
 		t.Errorf("%d attempts in 100 s, want the first and 7 more", n.tries)
 	}
 }

@@ -86,7 +86,8 @@ func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atom
 		_, err := realnet.ReadSettings(probe, c.data)
 		late := err != nil && time.Since(begin) > majorityLimit/2 // version 0.1 does not know the question, and says so at once
 		<-probe.Done()
-		if cancel(); ctx.Err() != nil {
+		cancel()
+		if ctx.Err() != nil {
 			return nil
 		}
 		if !late {

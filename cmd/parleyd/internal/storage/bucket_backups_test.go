@@ -83,7 +83,8 @@ func TestBucketKeepsTheNewestBackupsAndTheAncestors(t *testing.T) {
 func TestIdleScheduleLeavesTheBucketAlone(t *testing.T) {
 	n := newBucketNights(t)
 	before := n.s3.Requests.Load()
-	if n.pass(time.Second, time.Minute, time.Minute); n.s3.Requests.Load() != before {
+	n.pass(time.Second, time.Minute, time.Minute)
+	if n.s3.Requests.Load() != before {
 		t.Errorf("%d requests in two minutes", n.s3.Requests.Load()-before)
 	}
 }
@@ -98,7 +99,8 @@ func TestRefusingBucketLosesNoBackup(t *testing.T) {
 	}
 	n.s3.Refuses.Store("")
 	n.pass(day)
-	if n.has("01 day 01", "01 day 03"); n.state.statusAt(n.clock).Error != "" {
+	n.has("01 day 01", "01 day 03")
+	if n.state.statusAt(n.clock).Error != "" {
 		t.Errorf("status: %v", n.state.statusAt(n.clock))
 	}
 }
@@ -111,11 +113,13 @@ func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
 	n.s3.Refuses.Store(".backup")
 	n.pass(time.Minute)
 	n.s3.Refuses.Store("")
-	if n.pass(time.Minute); n.plan.last != first || n.state.statusAt(n.clock).Error != "" {
+	n.pass(time.Minute)
+	if n.plan.last != first || n.state.statusAt(n.clock).Error != "" {
 		t.Errorf("the latest is %s, want %s: %v", n.plan.last, first, n.state.statusAt(n.clock))
 	}
 	n.must(n.storage().Put(t.Context(), first, 4, strings.NewReader("PARL")))
-	if n.pass(time.Hour); n.plan.last == first || !strings.Contains(n.said.String(), "cut short") {
+	n.pass(time.Hour)
+	if n.plan.last == first || !strings.Contains(n.said.String(), "cut short") {
 		t.Errorf("a damaged backup still counts: %s", n.said.String())
 	}
 }

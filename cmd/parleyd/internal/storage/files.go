@@ -55,7 +55,8 @@ func askSurvey(ctx context.Context, data string) (s survey, err error) {
 	for after, more := chat.FileID(0), true; more; {
 		err := cli.AskServer(ctx, data, func(ctx context.Context) error {
 			page, err := realnet.SurveyFiles(ctx, data, after)
-			if more = err == nil && page.More && len(page.List) > 0; err == nil {
+			more = err == nil && page.More && len(page.List) > 0
+			if err == nil {
 				s.list = append(s.list, page.List...)
 			}
 			return err

@@ -64,7 +64,8 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 		return err
 	}
 	describeFiles(io.Out, t)
-	if fmt.Fprint(io.Out, t.list()); inBucket > 0 {
+	fmt.Fprint(io.Out, t.list())
+	if inBucket > 0 {
 		fmt.Fprintf(io.Out, "not checked: %s in the bucket\n", cli.CountOfFiles(inBucket))
 	}
 	if t.unexpected() == 0 {
@@ -98,14 +99,16 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 	line := progress.From(ctx)
 	end, out := line.Start("checking the files", before.GetHeld().GetBytes(), progress.Bytes), line.Above(io.Out)
 	err := realnet.CheckFiles(ctx, data, func(key chat.FileKey, n int64, damaged bool) {
-		if line.Add(n); damaged {
+		line.Add(n)
+		if damaged {
 			bad++
 			fmt.Fprintf(out, "damaged or missing: file %d\n", key.ID)
 		} else {
 			good, bytes = good+1, bytes+n
 		}
 	})
-	if end(); err != nil {
+	end()
+	if err != nil {
 		return cli.ExplainCallError(data, err)
 	}
 	fmt.Fprintf(io.Out, "files: %s, each with the right SHA-256\n", cli.AmountOfFiles(good, bytes))
