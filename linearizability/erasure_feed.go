@@ -44,8 +44,11 @@ func (w *follower) erasedShown(f *feed, e *push) {
 	if e.Kind == PushRoomErased {
 		w.roomMessage(f, e, e.Seq)
 		sent = w.commands.messages[roomPlace{e.Room, e.Seq}]
-	} else if sent = w.sent(e.conv, e.Seq); w.uid != 0 && !f.conv(e).has(w.uid) {
-		w.wrong(RuleFeedOutsider, f, e, sent, "event %d is of a conversation that %d is not in", e.N, w.uid)
+	} else {
+		sent = w.sent(e.conv, e.Seq)
+		if w.uid != 0 && !f.conv(e).has(w.uid) {
+			w.wrong(RuleFeedOutsider, f, e, sent, "event %d is of a conversation that %d is not in", e.N, w.uid)
+		}
 	}
 	now := instant{t: w.later(e.T)}
 	expires := func(o *operation) bool {

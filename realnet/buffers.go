@@ -129,8 +129,11 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 					pieces++
 				}
 			}
-		} else if s.left -= n; s.head[3] == dataFrame {
-			bytes += n
+		} else {
+			s.left -= n
+			if s.head[3] == dataFrame {
+				bytes += n
+			}
 		}
 		b = b[n:]
 	}

@@ -143,8 +143,11 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 	for _, r := range rows {
 		if r.Table != referenceTable {
 			err = cmp.Or(err, d.addOthers(r))
-		} else if references++; len(c.Rows) < stepRows && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
-			err = cmp.Or(err, c.addReferred(r))
+		} else {
+			references++
+			if len(c.Rows) < stepRows && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
+				err = cmp.Or(err, c.addReferred(r))
+			}
 		}
 	}
 	if err != nil || references == p.references() && len(c.Rows) > 0 {

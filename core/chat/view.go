@@ -177,8 +177,11 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 			if !groups && v.room.isGroup() {
 				continue
 			}
-		} else if v.thread, direct = direct[0], direct[1:]; a.blocks(v.thread.partner(a)) {
-			continue
+		} else {
+			v.thread, direct = direct[0], direct[1:]
+			if a.blocks(v.thread.partner(a)) {
+				continue
+			}
 		}
 		if len(list) == limit {
 			return list, true

@@ -194,8 +194,11 @@ func (p *probe) take(rows []row.Row, erases bool) error {
 	}
 	if said <= p.Cutoff {
 		p.old = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: max(said, p.old.Time)}
-	} else if p.young = p.seq; p.old.Through == 0 {
-		return nil
+	} else {
+		p.young = p.seq
+		if p.old.Through == 0 {
+			return nil
+		}
 	}
 	p.seq, p.index = (p.old.Through+p.young+1)/2, 0
 	if p.ByDate && erases {

@@ -30,8 +30,11 @@ func (d *folders) do(at int, j replica.FileJob) replica.Input {
 	move := func(from, to map[chat.FileKey]bool) {
 		if good, there := from[j.Key]; good {
 			to[j.Key] = true
-		} else if done.Failure = replica.FileMissing; there {
-			done.Failure = replica.FileWrong
+		} else {
+			done.Failure = replica.FileMissing
+			if there {
+				done.Failure = replica.FileWrong
+			}
 		}
 	}
 	switch {

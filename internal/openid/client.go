@@ -81,8 +81,11 @@ func (c *Client) discover(ctx context.Context) (*discovery, error) {
 	c.found, c.failure = c.fetchDiscovery(ctx)
 	if c.failure == nil {
 		c.keepUntil = time.Now().Add(keepDiscovery)
-	} else if c.failure = unavailable("read the provider's configuration", c.failure); ctx.Err() == nil {
-		c.keepUntil = time.Now().Add(keepFailure)
+	} else {
+		c.failure = unavailable("read the provider's configuration", c.failure)
+		if ctx.Err() == nil {
+			c.keepUntil = time.Now().Add(keepFailure)
+		}
 	}
 	return c.found, c.failure
 }

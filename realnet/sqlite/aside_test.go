@@ -141,8 +141,11 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 		s, err := sqlite.MendOn(q, identity, tables)
 		if err == nil {
 			s.Close()
-		} else if q.Kill(); q.Bits(sqlite.Aside+".part/node.db") > 0 {
-			t.Errorf("write %d failed, and half a copy is left", nth)
+		} else {
+			q.Kill()
+			if q.Bits(sqlite.Aside+".part/node.db") > 0 {
+				t.Errorf("write %d failed, and half a copy is left", nth)
+			}
 		}
 		q.Kill()
 		q.Fail(sqlite.Failure{})

@@ -62,8 +62,11 @@ func TestClientChecksKeys(t *testing.T) {
 		got := "clear text"
 		if conn, err := NewKeyring(c.known, nil).dial(t.Context(), c.address, c.insecure); err != nil {
 			got = err.Error()
-		} else if _ = conn.Close(); fingerprint.Known(conn.Key) {
-			got = "encrypted"
+		} else {
+			_ = conn.Close()
+			if fingerprint.Known(conn.Key) {
+				got = "encrypted"
+			}
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %s", c, got)

@@ -62,8 +62,8 @@ func (args apiArguments) addJSON(text []byte) error {
 	}
 	for name, raw := range fields {
 		var value slack.String
-		_ = value.UnmarshalJSON(raw)
-		if raw[0] == '[' || raw[0] == '{' { // it takes all valid JSON
+		_ = value.UnmarshalJSON(raw) // it takes all valid JSON
+		if raw[0] == '[' || raw[0] == '{' {
 			value = slack.String(raw)
 		}
 		args[name] = string(value)

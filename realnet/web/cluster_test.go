@@ -270,8 +270,11 @@ func TestWebName(t *testing.T) {
 	} {
 		if site, err := New(Config{Cert: cert, URL: sharedURL + ":8443", Name: name}); want == "" {
 			contains(t, fmt.Sprint(err), "want a name under")
-		} else if check(t, err); site.ownName != want {
-			t.Errorf("%s: got %s", name, site.ownName)
+		} else {
+			check(t, err)
+			if site.ownName != want {
+				t.Errorf("%s: got %s", name, site.ownName)
+			}
 		}
 	}
 	_, err := New(Config{Cert: cert, Name: "n1.chat.test"})

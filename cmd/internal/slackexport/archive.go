@@ -124,8 +124,8 @@ func (f *tempFile) rewind() error {
 }
 
 func (f *tempFile) remove() {
-	_ = f.Close()
-	if f.hasName { // nothing in it is needed
+	_ = f.Close() // nothing in it is needed
+	if f.hasName {
 		_ = os.Remove(f.Name())
 	}
 }

@@ -51,8 +51,11 @@ func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time
 			w, pause, err := askWindow(ctx, d, cert)
 			if err == nil {
 				a.window, a.chain = w, cert.Chain
-			} else if pause = askAfterError; ctx.Err() == nil {
-				k.cluster.Log.Info("the CA does not say when to renew a certificate", "name", name, "err", oneLine(err.Error()))
+			} else {
+				pause = askAfterError
+				if ctx.Err() == nil {
+					k.cluster.Log.Info("the CA does not say when to renew a certificate", "name", name, "err", oneLine(err.Error()))
+				}
 			}
 			if w.isEarly(cert, now) {
 				pause = askEvery

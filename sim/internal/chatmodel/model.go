@@ -405,8 +405,8 @@ func (m *Model) compare(got *chat.Outcome) {
 		message = w.message.Message
 	}
 	said := *cmp.Or(got.Message, &chat.Message{})
-	said.Files = nil
-	switch { // compareFiles has them
+	said.Files = nil // compareFiles has them
+	switch {
 	case got.Result.Code != w.result.Code:
 		differs(ofAccounts, "a command is refused or allowed against the rules", m.resultText(got.Result), m.resultText(w.result))
 	case said != message:

@@ -65,8 +65,11 @@ func (s *Server) askProvider(timedOut replica.Input, request func() replica.Inpu
 		w.signIns.checked++
 		if w.now >= w.signIns.awayUntil {
 			answer, delay = request(), time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300))*time.Millisecond
-		} else if w.Mark(providerSilent, s.Name); w.signIns.loses {
-			request()
+		} else {
+			w.Mark(providerSilent, s.Name)
+			if w.signIns.loses {
+				request()
+			}
 		}
 		if s.Life == life {
 			s.later(delay, "provider-answer", func() { s.take(answer) })

@@ -143,7 +143,8 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		if result.Report, err = export.DryRun(ctx, to, options); err == nil && f.claimByEmail {
 			result.Claimable = slices.Sorted(maps.Keys(ownAddresses(result.Accounts)))
 		}
-	} else if result.onlyVerified = f.verify; f.verify {
+	} else if f.verify {
+		result.onlyVerified = true
 		result.Report, err = export.Verify(ctx, to, options)
 	} else if result.Report, err = export.Import(ctx, cluster, options); err == nil {
 		err = f.welcome(ctx, cluster, &result)

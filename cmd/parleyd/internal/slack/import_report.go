@@ -101,8 +101,11 @@ func (r importResult) printAccounts(w io.Writer) {
 	for _, a := range r.Accounts {
 		if a.Existing {
 			existing++
-		} else if roles[a.Role]++; a.Admin && a.Role == "member" {
-			admins = append(admins, a.Name)
+		} else {
+			roles[a.Role]++
+			if a.Admin && a.Role == "member" {
+				admins = append(admins, a.Name)
+			}
 		}
 	}
 	noun := func(role string) counted {
