@@ -1,0 +1,177 @@
+package released
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/proctest"
+)
+
+// An allowance is an intended difference between some releases and today. It rewrites a part of an output, after
+// the masks, and the rest must still agree. Each of its commands must need it with each of its releases.
+type allowance struct {
+	releases      string // with spaces
+	commands      string // or single readings, with commas
+	was, is, both string // one regular expression: for the release's output, for today's, or for both
+	with          string // replaces what it matches
+}
+
+var allowances = []struct {
+	reason string
+	list   []allowance
+}{
+	{"0.4 added marks to lists in a pipe, which broke scripts of 0.3. Only terminals and JSON keep them", []allowance{
+		{releases: "0.4", commands: "parley room members", was: ` \((guest|suspended)\)$`},
+		{releases: "0.4", commands: roomLists, was: ` \(1 guest\)`},
+		{releases: "0.4", commands: roomLists, was: `, only owners begin messages, newcomers join`},
+		{releases: "0.4", commands: "parley people", was: `suspended$`, with: "PRESENCE "},
+		{releases: "0.4", commands: "parley user list", was: `(, |  )` + remarksOf04},
+		{releases: "0.4", commands: "parleyd user list, parley bot list", was: `(, )?` + remarksOf04},
+	}},
+	{"the next release added a last column, which its own scripts may read. The others keep their places", []allowance{
+		{releases: "0.2", commands: "parleyd user list", is: ` +(REMARK)?$`},
+		{releases: "0.3", commands: "parleyd bot list", is: ` +(TOKEN GIVEN TO|not known)$`},
+	}},
+	{"later settings follow the release's last one, as new fields do", []allowance{
+		{releases: "0.2", commands: "parleyd set", is: `^min-password (.*\n)+`},
+		{releases: "0.2", commands: "parleyd set", is: `,\{"name":"min-password",[^]]*`},
+		{releases: "0.3", commands: "parleyd set, parley settings", is: `^edit (.*\n)+`},
+		{releases: "0.3", commands: "parleyd set", is: `,\{"name":"edit",[^]]*`},
+		{releases: "0.3", commands: "parley settings", is: `^.*"t":"setting","name":"edit",(.*\n)+`},
+	}},
+	{"0.3 explains settings in plainer words, and its longer names widen the columns", []allowance{
+		{releases: "0.2", commands: "parleyd set", both: `("meaning":")[^"]+`, with: "$1"},
+		{releases: "0.2", commands: "parleyd set", both: `^(\S+) +(\S+) +(.+?)  .+`, with: "$1 $2 $3"},
+	}},
+	{"since 0.3, servers tell these details only to those who can read a server's directory", []allowance{
+		{releases: "0.1 0.2", commands: "parley status, " + strangersStatus, was: `BUILD|SIZE`, with: "hidden"},
+		{releases: "0.1 0.2", commands: strangersStatus, was: `("(accounts|free_bytes)":)\d+`, with: "${1}0"},
+		{releases: "0.1 0.2", commands: strangersStatus, is: `^versions, free disk, erasure and reasons are hid.*\n`},
+	}},
+	{"status has gained notes for the operator below its table", []allowance{
+		{releases: "0.1 0.2 0.3", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
+		{releases: "0.1 0.2", commands: "parleyd status", is: `^no server makes backups; .*\n`},
+		{releases: "0.1", commands: "parleyd status", is: `^administrators: none can sign in, .*\n`},
+		{releases: "0.1", commands: "parleyd status", is: `^keys: n1 .*\n`},
+		{releases: "0.3", commands: "parleyd status", is: `^backups of n1: they are on the server's own disk, .*\n`},
+		{releases: "0.3", commands: "parleyd status", is: `^backups of n1: no schedule prunes .*\n`},
+	}},
+	{"since 0.4, the summary of an import also compares the export with earlier ones and the cluster", []allowance{
+		{releases: "0.3", commands: "parleyd import slack", is: `^This is a later export .*\n\n`},
+		{releases: "0.3", commands: "parleyd import slack", is: `^New: 0 messages, .*\nAfter such an import: .*\n`},
+	}},
+	{"since 0.2, verify reads every row, and says what is left to do. The verdict is still \"sound\"", []allowance{
+		{releases: "0.1", commands: "parleyd verify", is: `^its log has 1 more entries than its rows; .*\n`},
+		{releases: "0.1", commands: "parleyd verify", both: `^sound\b.*; --deep does.*`, with: "sound"},
+	}},
+	{"0.1 wrongly counted bob's own messages among those that he has not received", []allowance{
+		{releases: "0.1", commands: "bob whoami", was: `(, |"queued":)35\b`, with: "${1}22"},
+	}},
+	{"these errors have better words for people. Scripts read the code, the class and the exit code", []allowance{
+		{releases: "0.1 0.2 0.3", commands: "parley check", both: `[\w/]+\.md has the format`},
+		{releases: "0.1", commands: "bob history => 64", both: `("(msg|hint)":")[^"]+`, with: "$1"},
+		{releases: "0.3", commands: "bob reports => 77", both: `("hint":")[^":]+`, with: "$1"},
+	}},
+}
+
+const (
+	roomLists       = "parley room list, parley room info"
+	strangersStatus = "parleyd status: --server SERVERS"
+	remarksOf04     = `(files [\d.]+ \w+|token given to ada|authenticator app|passkey|company sign-in)$`
+)
+
+func allowedFor(name string) (list []allowance) {
+	for _, group := range allowances {
+		for _, a := range group.list {
+			if slices.Contains(strings.Fields(a.releases), name) {
+				list = append(list, a)
+			}
+		}
+	}
+	return list
+}
+
+// No allowance escapes the check that it is needed by naming no release, or one that does not exist.
+func TestAllowancesNameReleases(t *testing.T) {
+	var names []string
+	for _, r := range proctest.Releases(chat.FirstLevel) {
+		names = append(names, r.Name)
+	}
+	for _, group := range allowances {
+		for _, a := range group.list {
+			for _, name := range without(strings.Split(a.releases, " "), names) {
+				t.Errorf("%s: %q is no release", group.reason, name)
+			}
+		}
+	}
+}
+
+const (
+	serverLists  = "parley status, parleyd status, parleyd members"
+	accountLists = "parley people, parley me, parley user list, parleyd user list"
+	deviceLists  = "parley device list, parley user devices, parleyd user devices, " + offboarding
+	inviteLists  = "parley invite list, parleyd invite list, " + offboarding
+	offboarding  = "parley user offboard, parleyd user offboard"
+)
+
+// masks hide what differs between two runs or two builds of the same source. A masked field must still be there,
+// with its type.
+var masks = []struct{ commands, pattern, with string }{
+	// The name of the build.
+	{"parley version, parleyd version, " + serverLists, `\(devel\)|\b(devel|v\d+\.\d+\.\d+|0\.1\.0)[\w.+-]*`, "BUILD"},
+
+	// Each election, and each lease that ends, adds an entry to the log.
+	{serverLists, `("(term|index|applied|durable|commit)":|\b(term|index|applied|ok at) )\d+`, "${1}0"},
+	{serverLists, `"digest":"\w{4} \w{4}"`, `"digest":"DIGEST"`},
+	{"parley search", `"indexed":\d+,"pos":\d+`, `"indexed":0,"pos":0`},
+
+	// replaceLeader may restart a server.
+	{"parleyd status", `"boot":[1-9]\d*`, `"boot":1`},
+
+	// Times and free space, as the servers measure them. The widths of the table's columns follow.
+	{serverLists, `("(leader_for_ms|uptime_ms|age_ms|fsync_p99_us)":)\d+`, "${1}0"},
+	{serverLists, `"free_bytes":[1-9]\d*`, `"free_bytes":1`},
+	{"parleyd status", `(, for|backup of n1 is) [\dms]+`, "$1 TIME"},
+	{"parleyd status", `( ms +|free )[\d.]+ [MGT]iB`, "${1}SIZE"},
+	{"parleyd status", `\d+( +\d+ +)[\d.]+ ms`, "APPLIED${1}TIME"},
+	{"parleyd status", `  +`, "  "},
+
+	// Cluster time passes, and ends the leases of those who were online when the servers were killed.
+	{accountLists + ", " + deviceLists, `"online":true`, `"online":false`},
+	{accountLists, `\b(online|offline)( +|$)`, "PRESENCE "},
+	{accountLists, `"state":"online"`, `"state":"offline"`},
+	{deviceLists, `active (now|within the hour) *`, "active LATELY "},
+	{deviceLists, `"idle_ms":\d+`, `"idle_ms":0`},
+	{inviteLists, `"expires_in_ms":\d+`, `"expires_in_ms":0`},
+
+	// A new backup has the present time, which also goes into its checksum.
+	{"parleyd backup create", ` at \S+Z$`, " at TIME"},
+	{"parleyd backup create", `, backup \w{12}$`, ", backup CHECKSUM"},
+	{"parleyd backup schedule", `^(parley-\w+-n1-)\d{8}T\d{6}Z`, "${1}TIME"},
+}
+
+func masked(outputs []output) (list []output) {
+	for _, o := range outputs {
+		for _, m := range masks {
+			o = o.replace(m.commands, m.pattern, m.with)
+		}
+		list = append(list, o)
+	}
+	return list
+}
+
+// replace rewrites the output if it is of one of the commands. In the pattern, ^ and $ match at each line.
+func (o output) replace(commands, pattern, with string) output {
+	if pattern != "" && o.isOf(commands) {
+		o.text = regexp.MustCompile("(?m)"+pattern).ReplaceAllString(o.text, with)
+	}
+	return o
+}
+
+func (o output) isOf(commands string) bool {
+	list := strings.Split(commands, ", ")
+	return slices.Contains(list, o.reading.command()) || slices.Contains(list, string(o.reading))
+}

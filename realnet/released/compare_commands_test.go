@@ -1,0 +1,203 @@
+package released
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/internal/tier"
+)
+
+// A reading is a command line that only reads, as "WHO COMMAND: ARGUMENTS". WHO is parleyd, or the person whose stored
+// profile parley uses. It runs in the directory of the released data, where SERVERS stands for the servers' addresses.
+// It must exit with 0, unless it ends with another code, as in " => 77". It may write the file OUTPUT.
+type reading string
+
+// readings run on the data of the release since, and of all later ones. A new command goes under
+// the name of the next release, and is compared once that is released.
+var readings = []struct {
+	since            string
+	stopped, running []reading // the state of the servers
+}{
+	{since: "0.1", stopped: []reading{
+		"ada outbox", // any other command of ada would send what waits there, so the administrator below is ada2
+		"bob outbox", "bob version", "bob check: history.jsonl", "bob check: pw => 65",
+		"parleyd version", "parleyd verify: --data n1", "parleyd log inspect: --data n2 --limit 0",
+		"parleyd backup verify: backup.parley", "parleyd backup create: OUTPUT --data n2",
+	}, running: []reading{
+		"parleyd status: --data n1", "parleyd status: --server SERVERS", "bob status",
+		"bob whoami", "dan whoami => 77", "bob list", "bob list: c", "bob list: --after ada --limit 2",
+		"bob history: ada --limit 100", "bob history: nobody => 67", "bob history => 64",
+	}},
+	{since: "0.2", running: []reading{
+		"bob audit", "cleo block", "cleo unread", "cleo search: typo",
+		"bob history: #ops --limit 100", "bob history: #ops --before 9 --limit 3", "bob history: #secret",
+		"bob room list", "bob room list: --mine", "bob room topic: ops",
+		"bob room members: ops", "bob room members: general", "bob room members: nowhere => 67",
+		"parleyd members: --data n1", "parleyd set: --data n1", "parleyd set: max-body --data n1",
+		"parleyd user list: --data n1", "parleyd status: --only --data n1",
+	}},
+	{since: "0.3", stopped: []reading{
+		"parleyd health: --data n1 => 1",
+	}, running: []reading{
+		"bob history: #ops --thread 11", "bob history: ada,cleo", "bob history: #legacy", "gil history: #client",
+		"gil history: #ops => 67", "bob pins: #ops", "cleo threads", "cleo threads: --all", "cleo mentions",
+		"bob files: #ops", "bob download: #ops 14 graph.png --output OUTPUT", "bob export: OUTPUT",
+		"bob people", "gil people", "cleo me", "bob device list",
+		"cleo notifications", "cleo notifications: #ops", "cleo quiet", "cleo previews",
+		membersWithGuest, "gil room list", "ada2 room list", "ada2 room list: --all",
+		"bob room info: ops", "bob room info: secret", "gil room info: client",
+		"ada2 actions: --limit 0", "ada2 reports", "bob reports => 77", "ada2 retention", "ada2 settings",
+		"ada2 user list", "ada2 user devices: bob", "ada2 bot list", "ada2 hook list", "ada2 invite list",
+		"parleyd health: --data n1", "parleyd domain: --data n1 => 1", "parleyd retention: --data n1",
+		"parleyd files: --data n1", "parleyd files bucket: --data n1", "parleyd backup schedule: --data n1",
+		"parleyd bot list: --data n1", "parleyd invite list: --data n1", "parleyd room list: --data n1",
+		"parleyd user devices: ada --data n1",
+		"parleyd import slack: slack.zip --match match.txt --dry-run --data n1",
+	}},
+	{since: "0.4", stopped: []reading{
+		"hal outbox", "parleyd backup verify: backup.age --identity backup.key",
+	}, running: []reading{
+		"hal factor list", "kim factor list", "bob room info: news", "bob room members: builds",
+		"bob room list: --archived", "ada2 user offboard: bob --dry-run",
+		"parleyd user offboard: ada --dry-run --data n1", "parleyd sso: --data n1", "parleyd backup delete: --data n1",
+		"parleyd import slack: slack-later.zip --match match.txt --verify --data n1",
+	}},
+}
+
+// receiving runs last with every release, because it changes what waits for a device.
+var receiving = []reading{"cleo read: --peek", "cleo watch => 130"}
+
+const membersWithGuest reading = "gil room members: client"
+
+// notCompared has all other commands: by the reason, and then by the command above them.
+var notCompared = map[string]map[string]string{
+	"it writes": {
+		"parley": `delete-account edit follow invite join login logout mute passwd pause pin react remove report reset
+			resume send signup unblock unfollow unmute unpin unsend`,
+		"parley bot":     "create revoke token",
+		"parley device":  "end",
+		"parley factor":  "add recovery-codes remove",
+		"parley hook":    "create revoke take",
+		"parley invite":  "revoke",
+		"parley mark":    "all-read read unread",
+		"parley outbox":  "resend retry void",
+		"parley reports": "dismiss remove",
+		"parley room": `archive auto-join clean create delete free invite join leave leave-all owners-only remove rename
+			role share unarchive unshare`,
+		"parley user":     "erase logout passwd reset reset-factors resume role suspend unlink",
+		"parleyd":         "condemn confirm-restore init invite lead recover upgrade",
+		"parleyd backup":  "restore",
+		"parleyd bot":     "create revoke token",
+		"parleyd domain":  "off renew set",
+		"parleyd files":   "import lost",
+		"parleyd invite":  "revoke server",
+		"parleyd members": "remove",
+		"parleyd room":    "archive clean delete owner restore",
+		"parleyd sso":     "off set",
+		"parleyd user":    "delete logout passwd rescue reset reset-factors resume role suspend unlink",
+	},
+	"it writes to the record of actions; TestReleasedScripts compares it": {"parleyd": "export"},
+
+	"it runs servers": {"parley": "demo", "parleyd": "dev join serve"},
+
+	"it is a dialogue with somebody who signs in at the provider": {"parleyd sso": "test"},
+
+	"it prints help, which TestReleasedCommandsAndFlags compares": {
+		"parley":  "bot completion device factor help hook mark room user",
+		"parleyd": "backup bot completion help import log room user",
+	},
+	"it prints a script of package cobra, which only a shell reads": {
+		"parley completion":  "bash fish powershell zsh",
+		"parleyd completion": "bash fish powershell zsh",
+	},
+}
+
+// readingsOf returns those that run on a release's data.
+func readingsOf(r release) (stopped, running []reading) {
+	for _, earlier := range proctest.Releases(chat.FirstLevel) {
+		for _, group := range readings {
+			if group.since == earlier.Name {
+				stopped, running = append(stopped, group.stopped...), append(running, group.running...)
+			}
+		}
+		if earlier.Name == r.Name {
+			break
+		}
+	}
+	return stopped, append(running, receiving...)
+}
+
+func allReadings() (list []reading) {
+	for _, group := range readings {
+		list = slices.Concat(list, group.stopped, group.running)
+	}
+	return append(list, receiving...)
+}
+
+// command returns, for example, "parley room members".
+func (r reading) command() string {
+	line, _, _ := strings.Cut(string(r), " => ")
+	line, _, _ = strings.Cut(line, ":")
+	who, command, _ := strings.Cut(line, " ")
+	if who == "parleyd" {
+		return line
+	}
+	return "parley " + command
+}
+
+// commandsOf returns the commands of some readings, each once.
+func commandsOf(list []reading) (commands []string) {
+	for _, r := range list {
+		commands = append(commands, r.command())
+	}
+	slices.Sort(commands)
+	return slices.Compact(commands)
+}
+
+// commandsBelow reads the help, which each program makes from its table of commands.
+func (b binaries) commandsBelow(t *testing.T, parents ...string) (commands []string) {
+	for _, parent := range parents {
+		words := strings.Fields(parent + " --help")
+		for _, name := range parseHelp(proctest.Output(t, b.command(t, words[0], words[1:]...))).commands {
+			commands = append(commands, parent+" "+name)
+		}
+	}
+	return commands
+}
+
+// has reports whether this version has a command, such as "parley room members".
+func (b binaries) has(t *testing.T, command string) bool {
+	last := strings.LastIndex(command, " ")
+	return last < 0 || b.has(t, command[:last]) && slices.Contains(b.commandsBelow(t, command[:last]), command)
+}
+
+// Each command of today's programs is either compared with the releases, or has a reason why it is not.
+func TestEveryReadingCommandIsCompared(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	listed := commandsOf(allReadings())
+	for reason, parents := range notCompared {
+		for parent, names := range parents {
+			for name := range strings.FieldsSeq(names) {
+				if slices.Contains(listed, parent+" "+name) {
+					t.Errorf("%s %s is listed twice, once under %q", parent, name, reason)
+				}
+				listed = append(listed, parent+" "+name)
+			}
+		}
+	}
+	var commands []string
+	for next := []string{"parley", "parleyd"}; len(next) > 0; {
+		next = today.commandsBelow(t, next...)
+		commands = append(commands, next...)
+	}
+	for _, command := range without(commands, listed) {
+		t.Errorf("%s: add it to readings if it has a form that only reads, and else to notCompared", command)
+	}
+	for _, command := range without(listed, commands) {
+		t.Errorf("%s is listed, but the help has no such command", command)
+	}
+}

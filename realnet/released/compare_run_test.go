@@ -1,0 +1,243 @@
+package released
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/proctest"
+	"parley/realnet/realnettest"
+)
+
+// output is what a script sees of a reading. Standard error is for people.
+type output struct {
+	reading reading
+	asJSON  bool
+	code    int
+	text    string
+}
+
+// reader runs readings with the client and the servers of one version, on its own copy of a release's data.
+type reader struct {
+	t       *testing.T
+	release release
+	version binaries
+	dir     string
+	servers *servers // nil until they run
+	outputs []output
+
+	position [2]any // the term and the index at which settle last found the servers idle
+}
+
+// read returns what a version prints for readings. The subtest frees the stored servers' ports when it ends.
+func (r release) read(t *testing.T, name string, version binaries, stopped, running []reading) []output {
+	rd := reader{release: r, version: version}
+	finished := false
+	t.Run(name, func(t *testing.T) {
+		rd.t, rd.dir = t, r.unpack(t)
+		rd.readAll(stopped)
+		rd.startServers()
+		rd.readAll(running)
+		finished = true
+	})
+	if !finished {
+		t.Fatalf("nothing is compared, because the subtest %s has not run to its end", name)
+	}
+	return rd.outputs
+}
+
+func (rd *reader) readAll(list []reading) {
+	for _, r := range list {
+		if r.command() == "parley watch" {
+			rd.keep(r, true, rd.watch(r))
+			continue
+		}
+		withJSON := rd.run(r, "--json")
+		if !lacksJSON(withJSON) {
+			rd.keep(r, true, withJSON)
+		}
+		rd.keep(r, false, rd.run(r))
+	}
+}
+
+func lacksJSON(result proctest.Result) bool {
+	return strings.Contains(result.Stderr, "unknown flag: --json")
+}
+
+// keep also checks the exit code, because two versions would agree on a mistyped reading.
+func (rd *reader) keep(r reading, asJSON bool, result proctest.Result) {
+	if !r.expects(result.Code) {
+		rd.t.Errorf("%s: exit code %d\n%s%s", r, result.Code, result.Stdout, result.Stderr)
+	}
+	rd.outputs = append(rd.outputs, output{r, asJSON, result.Code, strings.ReplaceAll(result.Stdout, rd.dir, "DIR")})
+}
+
+func (r reading) expects(code int) bool {
+	_, want, _ := strings.Cut(string(r), " => ")
+	return cmp.Or(want, "0") == strconv.Itoa(code)
+}
+
+func (rd *reader) command(r reading, flags ...string) *exec.Cmd {
+	var addresses []string
+	for _, n := range rd.release.servers {
+		addresses = append(addresses, "127.0.0.1:"+strconv.Itoa(rd.release.port+n))
+	}
+	line, _, _ := strings.Cut(string(r), " => ")
+	words := strings.Fields(strings.NewReplacer(": ", " ", "SERVERS", strings.Join(addresses, ",")).Replace(line))
+	who, args := words[0], append(words[1:], flags...)
+	var cmd *exec.Cmd
+	if who == "parleyd" {
+		cmd = rd.version.command(rd.t, "parleyd", args...)
+		cmd.Env = append(os.Environ(), "TZ=UTC", "PARLEYD_DATA=")
+	} else {
+		p := person{t: rd.t, version: rd.version, home: filepath.Join(rd.dir, "home-"+who), servers: addresses}
+		cmd = p.command(append(args, "--timeout", realnettest.Patience.String())...)
+	}
+	cmd.Dir = rd.dir
+	return cmd
+}
+
+func (rd *reader) runOnce(r reading, flags ...string) proctest.Result {
+	check(rd.t, os.RemoveAll(filepath.Join(rd.dir, "OUTPUT")))
+	return proctest.Run(rd.t, rd.command(r, flags...))
+}
+
+// aboutServers are the commands that describe the servers at one moment, and wait for none.
+var aboutServers = []string{"parley status", "parleyd status", "parleyd members", "parleyd health", "parleyd files"}
+
+// passingState finds a server that has not answered in time, has lost touch, or still counts a client that has left.
+var passingState = regexp.MustCompile(`\b(down|candidate|leaving|nobody leads)\b|"(feeds|sessions)":[1-9]`)
+
+// run repeats a reading that has met an election, a new entry, a silent server or a search index that is behind.
+// It never looks at what the other version has printed.
+func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
+	switch {
+	case rd.servers != nil && slices.Contains(aboutServers, r.command()):
+		rd.until(string(r), &result, func() bool {
+			before := rd.position
+			result = rd.runOnce(r, flags...)
+			if lacksJSON(result) {
+				return true
+			}
+			rd.settle()
+			return rd.position == before && r.expects(result.Code) && !passingState.MatchString(result.Stdout)
+		})
+	case r.command() == "parley search":
+		_, word, _ := strings.Cut(string(r), ": ") // one message has it
+		rd.until("the search index", &result, func() bool {
+			result = rd.runOnce(r, flags...)
+			return strings.Contains(result.Stdout, word)
+		})
+	default:
+		result = rd.runOnce(r, flags...)
+	}
+	return result
+}
+
+// until waits for a fact, and shows the last result if it waits in vain.
+func (rd *reader) until(what string, last *proctest.Result, fact func() bool) {
+	reached := false
+	defer func() {
+		if !reached {
+			rd.t.Logf("%s: exit code %d\n%s%s", what, last.Code, last.Stdout, last.Stderr)
+		}
+	}()
+	realnettest.Until(rd.t, what, fact)
+	reached = true
+}
+
+var connectionEvent = regexp.MustCompile(`(?m)^.*"t":"conn".*\n`)
+
+// watch interrupts parley watch when it has printed all that waits. It prints JSON without the flag.
+func (rd *reader) watch(r reading) proctest.Result {
+	who, _, _ := strings.Cut(string(r), " ")
+	waiting := strings.Count(rd.runOnce(reading(who+" read: --peek"), "--json").Stdout, "\n")
+	cmd, stderr := rd.command(r), new(proctest.Log)
+	cmd.Stderr = stderr
+	p := proctest.Start(rd.t, cmd)
+	printed := func() string { return connectionEvent.ReplaceAllString(p.Log.String(), "") } // elections cause them
+	realnettest.Until(rd.t, string(r), func() bool { return strings.Count(printed(), "\n") >= waiting || !p.Running() })
+	code := p.Stop(os.Interrupt)
+	return proctest.Result{Code: code, Stdout: printed(), Stderr: stderr.String()}
+}
+
+// startServers starts the third server only after the election. n1 may have a last entry that the others lack,
+// and the two would drop it if they elected one of themselves.
+func (rd *reader) startServers() {
+	rd.servers = rd.release.storedServers(rd.t, rd.dir)
+	rd.servers.expectedError = "the backup has failed" // if it begins before the election; n1 tries again
+	for _, dir := range rd.servers.dirs[1:] {          // so that settle need not wait until they find their old backups
+		check(rd.t, os.RemoveAll(filepath.Join(dir, "backups")))
+	}
+	rd.servers.start(0, rd.version, rd.serveFlags(filepath.Join(rd.dir, "new-backups"))...)
+	rd.servers.start(1, rd.version, rd.serveFlags("off")...)
+	rd.servers.level(rd.version, 2)
+	rd.servers.start(2, rd.version, rd.serveFlags("off")...)
+	rd.settle()
+}
+
+// serveFlags make the servers independent of the date, of how long the test takes, and of which ports are free.
+func (rd *reader) serveFlags(backups string) []string {
+	switch {
+	case rd.release.Level >= chat.Teams: // the data has the ports
+		return []string{"--backups", backups, "--purge-after", "1s", "--file-grace", "1s"}
+	case rd.release.Level >= chat.Rooms || rd.version == today:
+		return []string{"--web", "off", "--metrics", "off"}
+	}
+	return nil
+}
+
+// backgroundWork is what parleyd status --json says while a server catches up, purges, or makes its first backup.
+var backgroundWork = regexp.MustCompile(`"(behind|lacking)":[1-9]|"scanning":true|"done":false|"age_ms":-1|"older":\["`)
+
+// settle waits until n1 leads and no server has work left.
+func (rd *reader) settle() {
+	var result proctest.Result
+	rd.until("idle servers that n1 leads", &result, func() bool {
+		result = rd.runOnce("parleyd status: --data n1", "--json")
+		if result.Code != 0 || backgroundWork.MatchString(result.Stdout) {
+			return false
+		}
+		status := objectsOf(rd.t, result.Stdout)[0]
+		if status["leader"] != "n1" {
+			rd.replaceLeader(status["leader"])
+			return false
+		}
+		rd.position = [2]any{status["term"], status["index"]}
+		return rd.isComplete(status)
+	})
+}
+
+// isComplete reports whether all servers have saved all entries, and the status has the parts that come with a delay.
+func (rd *reader) isComplete(status map[string]any) bool {
+	members := status["members"].([]any)
+	if slices.ContainsFunc(members, func(m any) bool { return m.(map[string]any)["durable"] != status["index"] }) {
+		return false
+	}
+	if rd.release.Level < chat.Teams {
+		return true
+	}
+	looksForOldBackups := rd.version == today || rd.release.Level >= chat.Upkeep
+	foundOldBackups := members[0].(map[string]any)["leftover_backups"] != nil
+	return status["web_push"] != nil && (foundOldBackups || !looksForOldBackups)
+}
+
+// replaceLeader tries to make n1 the leader again, after an election on a busy machine.
+func (rd *reader) replaceLeader(leader any) {
+	if rd.version.has(rd.t, "parleyd lead") {
+		rd.runOnce("parleyd lead: n1 --data n1") // the next status shows whether it has worked
+		return
+	}
+	i := slices.IndexFunc(rd.servers.dirs, func(dir string) bool { return filepath.Base(dir) == leader })
+	rd.servers.end(i, syscall.SIGKILL)
+	rd.servers.leader(rd.version)
+	rd.servers.start(i, rd.version, rd.serveFlags("off")...)
+}
