@@ -52,6 +52,7 @@ const (
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
+	{name: "internal/durable"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
 	{name: "internal/slackid"},
@@ -122,8 +123,8 @@ var rooms = []room{
 		tests: "core/chat core/replica/storagetest " + rapid},
 	{name: "realnet/search", ours: machines + " realnet/internal/words", modules: "modernc.org/sqlite", tests: "realnet realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},
-	{name: "realnet/internal/datadir"},
-	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "core/chat", modules: "golang.org/x/sys"},
+	{name: "realnet/internal/datadir", ours: "internal/durable"},
+	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/durable core/chat", modules: "golang.org/x/sys"},
 	{name: "realnet/internal/transfer", ours: inRealnet("blob") + "core/chat core/session"},
 	{name: "realnet/internal/contact", ours: inRealnet("datadir")},
 	{name: "realnet/internal/fdlimit"},
@@ -142,16 +143,16 @@ var rooms = []room{
 	{name: "realnet/internal/words", ours: "realnet/emoji", modules: "golang.org/x/text"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "realnet/wire"},
-	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "core/chat realnet/wire", modules: "golang.org/x/crypto/acme"},
+	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire", modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
-	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " core/watch realnet/trust realnet/wire",
+	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " internal/durable core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
-		machines + " core/successor internal/onetime internal/openid realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
+		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -172,7 +173,7 @@ var rooms = []room{
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
-	{name: "cmd/internal/place"},
+	{name: "cmd/internal/place", ours: "internal/durable"},
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
@@ -198,7 +199,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
 	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "internal/markup cmd/internal/overview core/chat core/replica realnet/emoji internal/crosscheck linearizability realnet/client",
 		tests: "core/session " + examples},
-	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
+	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") + "internal/durable cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
@@ -223,14 +224,14 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
 		"cmd/internal/overview core/chat core/raft core/replica core/row realnet realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "cmd/internal/shell core/chat internal/openid realnet realnet/web realnet/wire",
+	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
 		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +
-		"cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
+		"internal/durable cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +

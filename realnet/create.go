@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"parley/internal/durable"
 	"parley/internal/openid"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
@@ -84,7 +85,7 @@ func makeDir(dir string) (made []string, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return made, err
 	}
-	return append(made, dir), datadir.Sync(parent)
+	return append(made, dir), durable.SyncDir(parent)
 }
 
 // clearDraft removes what is left of an attempt that did not finish.
@@ -126,7 +127,8 @@ func emptyPreparedFiles(dir string) error {
 // usePreparedFiles lets the draft put its copies straight into the empty folder of files in dir.
 func usePreparedFiles(dir string) error {
 	draft := filepath.Join(dir, draftName)
-	if err := errors.Join(os.Symlink(filepath.Join("..", datadir.FilesName), datadir.FilesPath(draft)), datadir.Sync(draft), datadir.Sync(dir)); err != nil {
+	notLinked := os.Symlink(filepath.Join("..", datadir.FilesName), datadir.FilesPath(draft))
+	if err := errors.Join(notLinked, durable.SyncDir(draft), durable.SyncDir(dir)); err != nil {
 		return err
 	}
 	mark, err := os.OpenFile(filepath.Join(datadir.FilesPath(dir), fillingName), os.O_CREATE|os.O_EXCL, 0o600)
@@ -212,7 +214,7 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 		if err != nil && !(name != homeName && errors.Is(err, fs.ErrNotExist)) {
 			return err
 		}
-		if err := datadir.Sync(dir); err != nil {
+		if err := durable.SyncDir(dir); err != nil {
 			return err
 		}
 	}
@@ -235,7 +237,7 @@ func writeHome(path string, h *Home) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return datadir.Sync(filepath.Dir(path))
+	return durable.SyncDir(filepath.Dir(path))
 }
 
 // NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name of

@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/durable"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
@@ -96,7 +97,7 @@ func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to strin
 func spareCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
 	shard := filepath.Dir(to.Path(c.Key))
 	if os.MkdirAll(shard, 0o700) == nil && os.Link(from.Path(c.Key), to.Path(c.Key)) == nil {
-		return errors.Join(datadir.Sync(shard), datadir.Sync(filepath.Dir(shard)))
+		return errors.Join(durable.SyncDir(shard), durable.SyncDir(filepath.Dir(shard)))
 	}
 	f, err := os.Open(from.Path(c.Key))
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/realnet/internal/datadir"
+	"parley/internal/durable"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -49,7 +49,7 @@ func openLives(dir string, rec *replica.Recovered) (*lives, error) {
 	if err := errors.Join(l.begin(f), f.Close()); err != nil {
 		return nil, err
 	}
-	return l, datadir.Sync(dir)
+	return l, durable.SyncDir(dir)
 }
 
 func (l *lives) begin(f *os.File) error {
@@ -153,7 +153,7 @@ func retire(dir, why string) error {
 		return err
 	}
 	_, err = f.WriteString(why + "\n")
-	return errors.Join(err, f.Sync(), f.Close(), datadir.Sync(dir))
+	return errors.Join(err, f.Sync(), f.Close(), durable.SyncDir(dir))
 }
 
 // MayServe refuses a server in dir that must not run any more.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"syscall"
 
+	"parley/internal/durable"
 	"parley/realnet/internal/contact"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
@@ -112,7 +113,7 @@ func prepareHome(dir, work string, create func(next string) error) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first version had no keys
 		return err
 	}
-	return errors.Join(MakeKey(next), datadir.GiveToOwner(dir, work), datadir.Sync(work), datadir.Sync(dir))
+	return errors.Join(MakeKey(next), datadir.GiveToOwner(dir, work), durable.SyncDir(work), durable.SyncDir(dir))
 }
 
 // storeIsElsewhere tells whether the store is behind a link, or on another file system than dir.
@@ -134,7 +135,7 @@ func (m fileMove) do() error {
 	if err := os.Rename(m.from, m.to); err != nil {
 		return err
 	}
-	return errors.Join(datadir.Sync(filepath.Dir(m.to)), datadir.Sync(filepath.Dir(m.from)))
+	return errors.Join(durable.SyncDir(filepath.Dir(m.to)), durable.SyncDir(filepath.Dir(m.from)))
 }
 
 // movesLeft lists what remains of steps 2 to 4.

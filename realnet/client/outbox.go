@@ -9,12 +9,12 @@ import (
 	"maps"
 	mathrand "math/rand/v2"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"parley/core/session"
+	"parley/internal/durable"
 )
 
 // Store keeps what a client must not forget. Its methods are called one at a time.
@@ -336,29 +336,8 @@ func (s *OutboxFile) replace(payload []byte) error {
 	if len(payload) > 0 {
 		data = appendFrame(data, payload)
 	}
-	temp := s.path + ".new"
-	if err := writeSynced(temp, data); err != nil {
+	if err := durable.Replace(s.path, durable.Bytes(data)); err != nil {
 		return fmt.Errorf("write outbox: %w", err)
 	}
-	if err := os.Rename(temp, s.path); err != nil {
-		return fmt.Errorf("write outbox: %w", err)
-	}
-	return syncDir(filepath.Dir(s.path))
-}
-
-func writeSynced(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Sync(), f.Close())
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return nil
 }

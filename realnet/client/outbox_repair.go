@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/core/session"
+	"parley/internal/durable"
 )
 
 // OutboxDamage says that an outbox cannot be read as it is. RepairOutbox makes another of what is left.
@@ -49,7 +50,7 @@ func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside s
 		box.next = max(box.next, 2) // the device has used number 1
 		aside = fmt.Sprintf("%s.damaged-%s", path, time.Now().UTC().Format("20060102T150405.000"))
 		if err := os.Link(path, aside); err != nil { // the place is never empty: another process would begin anew
-			if err := writeSynced(aside, data); err != nil {
+			if err := durable.Replace(aside, durable.Bytes(data)); err != nil {
 				return fmt.Errorf("keep the damaged outbox: %w", err)
 			}
 		}

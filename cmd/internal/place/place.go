@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"parley/internal/durable"
 )
 
 // A Place holds files under names with slashes. Its methods may be called at the same time, also by several machines.
@@ -52,25 +54,13 @@ func (d Dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 		return err
 	}
 	path := d.path(name)
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+draftMark)
-	if err != nil {
+	return durable.ReplaceShared(path, "."+filepath.Base(path)+draftMark+"*", func(draft *os.File) error {
+		n, err := io.Copy(draft, until{ctx, r})
+		if err == nil && n != size {
+			return fmt.Errorf("write %s: %d bytes came, want %d", path, n, size)
+		}
 		return err
-	}
-	n, err := io.Copy(f, until{ctx, r})
-	if err == nil && n != size {
-		err = fmt.Errorf("write %s: %d bytes came, want %d", path, n, size)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // if that fails too, Draft finds it
-		return err
-	}
-	return syncDir(filepath.Dir(path))
+	})
 }
 
 func (d Dir) makeFolder(folder string) error {
@@ -83,15 +73,7 @@ func (d Dir) makeFolder(folder string) error {
 	if err := os.Mkdir(d.path(folder), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(filepath.Dir(d.path(folder)))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return durable.SyncDir(filepath.Dir(d.path(folder)))
 }
 
 // Get implements Place.

@@ -23,6 +23,7 @@ import (
 	"syscall"
 
 	"parley/core/chat"
+	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -93,7 +94,7 @@ func (s *Store) makeDir(dir string) error {
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := datadir.Sync(filepath.Dir(dir)); err != nil {
+	if err := durable.SyncDir(filepath.Dir(dir)); err != nil {
 		return err
 	}
 	s.made.Store(dir, true)
@@ -143,7 +144,7 @@ func (s *Store) list(ctx context.Context, durable bool) (all []Copy, failed erro
 		dir := filepath.Join(s.dir, shardName(shard))
 		found, err := listShard(dir, shard)
 		if durable && len(found) > 0 {
-			if unsynced := datadir.Sync(dir); unsynced != nil {
+			if unsynced := durable.SyncDir(dir); unsynced != nil {
 				found, err = nil, unsynced
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -49,7 +50,7 @@ func (s *Store) Mark() error {
 
 // Unmark undoes Mark, for a directory that has come back from another disk.
 func (s *Store) Unmark() {
-	if exists(s.NotePath()) && os.Remove(s.NotePath()) == nil && datadir.Sync(filepath.Dir(s.dir)) == nil {
+	if exists(s.NotePath()) && os.Remove(s.NotePath()) == nil && durable.SyncDir(filepath.Dir(s.dir)) == nil {
 		_ = os.Remove(filepath.Join(s.dir, markName)) // it means nothing without the note
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"parley/core/chat"
-	"parley/realnet/internal/datadir"
+	"parley/internal/durable"
 )
 
 // A file's SHA-256 proves nothing about a part of it, and a disk may change a copy at any time. So whoever hashes a whole file also
@@ -188,7 +188,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	if replaced {
 		return s.Check(ctx, key, size)
 	}
-	_ = datadir.Sync(filepath.Dir(path)) // the same
+	_ = durable.SyncDir(filepath.Dir(path)) // the same
 	return err
 }
 
@@ -200,7 +200,7 @@ func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) err
 	if err := os.Rename(path+damagedSuffix, path); err != nil {
 		return err
 	}
-	return datadir.Sync(filepath.Dir(path))
+	return durable.SyncDir(filepath.Dir(path))
 }
 
 // sumCache keeps the checksums of the blocks of the files that were used last.

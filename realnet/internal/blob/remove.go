@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"parley/core/chat"
-	"parley/realnet/internal/datadir"
+	"parley/internal/durable"
 	"parley/realnet/internal/filelock"
 )
 
@@ -34,7 +34,7 @@ func (s *Store) Remove(key chat.FileKey) error {
 	if removed, err := s.removeUnlessHeld(key); err != nil || !removed {
 		return err
 	}
-	return ignoreMissing(datadir.Sync(filepath.Dir(s.Path(key))))
+	return ignoreMissing(durable.SyncDir(filepath.Dir(s.Path(key))))
 }
 
 // HeldBack is how many removals a hold has delayed, or have failed.

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"parley/core/chat"
+	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -111,7 +112,7 @@ func (d *Draft) Keep(key chat.FileKey) error {
 		return err
 	}
 	s.sums.put(key, d.blocks)
-	return datadir.Sync(filepath.Dir(path))
+	return durable.SyncDir(filepath.Dir(path))
 }
 
 // Discard removes the draft, unless it was kept.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/durable"
 	"parley/realnet/internal/datadir"
 )
 
@@ -73,7 +74,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 	}
 	c.requested.Store(nil)
 	c.Warn(topic, "")
-	if err := errors.Join(os.Remove(requestFile(c.Dir)), datadir.Sync(c.Dir)); err != nil {
+	if err := errors.Join(os.Remove(requestFile(c.Dir)), durable.SyncDir(c.Dir)); err != nil {
 		c.Log.Warn("the next start will set the domain again", "err", err)
 	}
 }

@@ -1,7 +1,6 @@
 package profile
 
 import (
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
+	"parley/internal/durable"
 	"parley/realnet/client"
 )
 
@@ -125,25 +125,6 @@ func privateFile(path string) error {
 
 // ReplaceFile puts data where path is, all of it or nothing, and on the disk before it returns.
 func ReplaceFile(path string, data []byte) error {
-	temp := fmt.Sprintf("%s.%d.new", path, os.Getpid()) // another process may be writing the same file
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temp, path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	// Another process may be writing the same file.
+	return durable.ReplaceShared(path, draftsOf(path), durable.Bytes(data))
 }

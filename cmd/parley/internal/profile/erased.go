@@ -126,9 +126,12 @@ func removeFiles(dir, pattern string) (err error) {
 	return err
 }
 
+// draftsOf is the pattern for the names of a file's drafts. It also matches those that released versions have left.
+func draftsOf(path string) string { return filepath.Base(path) + ".*.new" }
+
 // replaceCopies is ReplaceFile for a file with texts. It also removes what a crash has left of an earlier replacement.
 func replaceCopies(path string, data []byte) error {
-	if err := removeFiles(filepath.Dir(path), filepath.Base(path)+".*.new"); err != nil {
+	if err := removeFiles(filepath.Dir(path), draftsOf(path)); err != nil {
 		return err
 	}
 	return ReplaceFile(path, data)

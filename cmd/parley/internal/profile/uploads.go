@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/event"
+	"parley/internal/durable"
 	"parley/realnet/client"
 )
 
@@ -104,7 +105,7 @@ func (r *UploadRecord) Save() error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(r.path))
+	return durable.SyncDir(filepath.Dir(r.path))
 }
 
 // Close lets the next process have the record, and removes those of keys that the outbox has long forgotten.

@@ -26,6 +26,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/durable"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -264,7 +265,7 @@ func Publish(draft, file string) error {
 			}
 		}
 	}
-	return errors.Join(err, setup.SyncDir(filepath.Dir(file)))
+	return errors.Join(err, durable.SyncDir(filepath.Dir(file)))
 }
 
 // standardOutput delivers a backup there, and all words to standard error.

@@ -1,5 +1,3 @@
-//go:build unix
-
 package realnet
 
 import (
@@ -7,9 +5,9 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
-	"syscall"
+	"regexp"
+	"runtime"
 	"testing"
 	"time"
 
@@ -42,9 +40,6 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		}
 		cfg := ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)}
 		if i == 0 {
-			if err := syscall.Mkfifo(filepath.Join(dir, witnessName+".new"), 0o600); err != nil { // to open it takes for ever
-				t.Fatal(err)
-			}
 			cfg.OpenStore = func(dir string, home *Home) (s replica.Store, err error) {
 				h.Store, err = openStore(dir, home)
 				return h, err
@@ -58,12 +53,15 @@ func TestHungDiskWithAPeer(t *testing.T) {
 	}
 	first, second := servers[0], servers[1]
 	second.roster.move(members[0].ID, first.Addr())
+	first.witness.writing.Lock() // as a write does for as long as the disk hangs
 	ended, other := make(chan error, 1), make(chan error, 1)
 	ctx, stop := context.WithCancel(context.Background())
 	go func() { ended <- first.Serve(context.Background()) }()
 	go func() { other <- second.Serve(ctx) }()
-	for first.witness.writing.TryLock() { // until somebody tries to write
-		first.witness.writing.Unlock()
+	for began := time.Now(); !linkWaitsToWrite(); {
+		if time.Since(began) > time.Minute {
+			t.Fatal("no readLink has come to witness.meet")
+		}
 		time.Sleep(time.Millisecond)
 	}
 	first.abandon(replica.SaveOverdue(&replica.Save{Seq: 1}))
@@ -77,10 +75,13 @@ func TestHungDiskWithAPeer(t *testing.T) {
 	}
 	stop()
 	<-other
-	fifo, err := os.OpenFile(filepath.Join(first.cfg.Dir, witnessName+".new"), os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fifo.Close()
+	first.witness.writing.Unlock()
 	h.comeBack(t)
+}
+
+// linkWaitsToWrite reports whether the reader of a link is in witness.meet. Only its stack shows who waits for a mutex.
+func linkWaitsToWrite() bool {
+	stacks := make([]byte, 4<<20)
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	return regexp.MustCompile(`\(\*witness\)\.meet\(.*\n.*\n.*\.readLink\(`).Match(stacks)
 }

@@ -1,0 +1,83 @@
+// Package durable replaces files so that a crash leaves the old content or the new, and never a part of either.
+//
+// The content goes into a draft beside the file. The draft is synced and renamed, and then the directory is synced.
+// Many of these files hold secrets, so a draft is always a new file that only its owner may read.
+package durable
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// Content writes a draft, and leaves it open. If it fails, the file keeps what it had.
+type Content func(draft *os.File) error
+
+// Bytes returns the Content that writes data.
+func Bytes(data []byte) Content {
+	return func(draft *os.File) error {
+		_, err := draft.Write(data)
+		return err
+	}
+}
+
+// Replace makes or replaces a file that has one writer at a time. Its draft is path + ".new", so the next call
+// clears away what a crash has left. If only the directory's sync fails, the file has the new content all the same.
+func Replace(path string, content Content) error {
+	name := path + ".new"
+	draft, err := create(name)
+	if errors.Is(err, fs.ErrExist) {
+		// An old draft is never used again: others may be able to read it, or it may be a link to another file.
+		if err := os.Remove(name); err != nil {
+			return err
+		}
+		draft, err = create(name)
+	}
+	if err != nil {
+		return err
+	}
+	return finish(draft, path, content)
+}
+
+// ReplaceShared is Replace for a file that several may write at once. The last one to finish wins.
+// Each has a draft of its own, named after pattern as by [os.CreateTemp]. A draft that a crash has left is in
+// nobody's way, but it stays: only the caller can know that its writer has ended.
+func ReplaceShared(path, pattern string, content Content) error {
+	draft, err := os.CreateTemp(filepath.Dir(path), pattern)
+	if err != nil {
+		return err
+	}
+	return finish(draft, path, content)
+}
+
+// SyncDir makes the names in a directory durable.
+func SyncDir(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+// create follows no link, because of O_EXCL.
+func create(name string) (*os.File, error) {
+	return os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+}
+
+// finish writes and closes the draft, and renames it to path.
+func finish(draft *os.File, path string, content Content) error {
+	err := content(draft)
+	if err == nil {
+		err = draft.Sync()
+	}
+	err = errors.Join(err, draft.Close())
+	if err == nil {
+		err = os.Rename(draft.Name(), path)
+	}
+	if err != nil {
+		_ = os.Remove(draft.Name()) // if that fails too, it is left as after a crash
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
+}
