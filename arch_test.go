@@ -40,7 +40,7 @@ const (
 	simStd = coreStd + ` bufio embed encoding/json io`
 
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
-	judge     = `linearizability linearizability/transcribe internal/crosscheck`
+	judge     = `linearizability linearizability/transcribe linearizability/crosscheck`
 	examples  = `core/chat/texttest`
 	anyTest   = `internal/tier internal/proctest internal/oidctest` // what every test may import
 	rapid     = `pgregory.net/rapid`
@@ -103,7 +103,7 @@ var rooms = []room{
 	{name: "sim/weboutbox", tests: "core/session " + goja},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
-	{name: "internal/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
+	{name: "linearizability/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
@@ -197,7 +197,7 @@ var rooms = []room{
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
-	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "internal/markup cmd/internal/overview core/chat core/replica realnet/emoji internal/crosscheck linearizability realnet/client",
+	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck linearizability realnet/client",
 		tests: "core/session " + examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") + "internal/durable cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
@@ -206,8 +206,8 @@ var rooms = []room{
 	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
-		"core/chat core/raft core/replica internal/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},
-	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "internal/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
+		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},
+	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
@@ -249,14 +249,14 @@ var rooms = []room{
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
-	{name: "cmd/parleysim", ours: "internal/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
+	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
 	{name: "cmd/parleybench", ours: "internal/oidctest internal/openid cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: machines + " internal/crosscheck linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
+	{name: "cmd/parleystorm", ours: machines + " linearizability/crosscheck linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},
 	// It measures others, too, and knows nothing of ours.
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},

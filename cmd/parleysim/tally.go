@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/crosscheck"
+	"parley/linearizability/crosscheck"
 	"parley/sim"
 )
 

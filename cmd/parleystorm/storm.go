@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/crosscheck"
 	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
 	"parley/realnet/recording"
 )
 

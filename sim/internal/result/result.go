@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/crosscheck"
 	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/plan"
 )

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/crosscheck"
 	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 )
 

@@ -15,8 +15,8 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
-	"parley/internal/crosscheck"
 	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
 	"parley/realnet/recording"
 )
 

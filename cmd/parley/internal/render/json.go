@@ -14,8 +14,8 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/crosscheck"
 	lin "parley/linearizability"
+	"parley/linearizability/crosscheck"
 	"parley/realnet/client"
 )
 
