@@ -11,7 +11,7 @@ import (
 )
 
 // mappedPackages are too large to grasp from a list of files, so their doc.go is a map.
-var mappedPackages = []string{"core/chat", "core/replica"}
+var mappedPackages = []string{"core/chat", "core/replica", "realnet"}
 
 // A map names each file of its package by its full name, and no file that is not there. It may leave out tests.
 func TestMapsNameEveryFile(t *testing.T) {

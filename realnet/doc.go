@@ -23,4 +23,65 @@
 // Resume; if even answers cannot be queued, its session ends. The store has at most one save at a
 // time, so its queue cannot fill, and an error from it is the end of the process (FatalError): what
 // is on the disk is then unknown, and only a restart finds out.
+//
+// # The parts
+//
+// The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
+//
+//	server.go loop.go gathered.go loop_waits.go settings.go aliases.go
+//
+// The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
+//
+//	home.go create.go invite_code.go replace.go leftovers.go
+//
+// The store: saves, snapshots, purges, the search index, free space, and which failures may soon be over.
+//
+//	store.go keeper.go snapshots.go purge.go search.go space.go shortage.go
+//
+// A stopped server's data: read whole, salvaged or replayed, for backups, recovery and verification.
+//
+//	whole.go damaged.go retrace.go
+//
+// Connections: the port that clients and peers share, and its limits. A guest is here any connection but a peer's.
+//
+//	addresses.go grpc.go tls.go limits.go guests.go buffers.go
+//
+// Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
+//
+//	peers.go handshake.go accept.go keys.go peerkeys.go levels.go contact.go
+//
+// Members: which servers may link, and how they join and leave.
+//
+//	roster.go roster_file.go change.go join.go join_progress.go voucher.go
+//
+// Rollbacks and copies: notices a directory that was rolled back or runs twice, and a cluster that has a successor.
+//
+//	lives.go witness.go twin.go successor.go
+//
+// Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
+//
+//	session.go session_stream.go outbox.go screen.go
+//
+// Signing in: checks passwords, second factors and company sign-in outside the loop, and logs wrong guesses.
+//
+//	passwords.go factors.go provider.go guess_log.go
+//
+// The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
+//
+//	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go
+//	gateway_pages.go gateway_provider.go
+//
+// People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.
+//
+//	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_owner.go bucket.go
+//	file_admin.go file_operator.go file_tools.go
+//
+// Notifications: hands them to push services, and reads local times for quiet hours.
+//
+//	web_push.go time_zones.go
+//
+// Operators: both ends of the socket in a server's directory, and what a server says of its state.
+//
+//	admin.go admin_socket.go operator.go operator_reads.go import.go provider_admin.go domain_revoke.go
+//	status.go warnings.go
 package realnet
