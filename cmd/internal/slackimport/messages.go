@@ -131,47 +131,77 @@ func (r *run) sendBatch(ctx context.Context, store *fileStore, b batch) error {
 	return fmt.Errorf("import messages: %w", err)
 }
 
-// add makes the messages of one record. The first has its reactions, its pin and its thread, and the last has its files.
+// add converts and counts one record, and sends those of its parts that the cluster lacks.
 func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 	want := b.convert(t, e, m)
 	if err := b.dropErasedFiles(e, want.parts); err != nil {
 		return err
 	}
-	msg, note := want.ImportMessage, b.noteFor(t, e, &want)
-	isThere := func(seq uint64) bool { return !t.continued && (t.earlier.Done || seq <= t.earlier.Messages) }
+	note := b.noteFor(t, e, &want) // it depends on the presence, which changes below
 	e.seq = uint32(t.messages + 1)
 	for _, f := range want.files() {
-		f.earlier = isThere(uint64(e.seq)) && (f.link != nil || t.earlier.Done)
+		f.earlier = t.wasSent(uint64(e.seq)) && (f.link != nil || t.earlier.Done)
 	}
-	if e.presence != erased && (!b.erased[msg.Author] || want.isDeleted()) {
+	erasedWithAuthor := b.erased[want.Author] && !want.isDeleted()
+	if e.presence == erased || erasedWithAuthor {
+		e.presence = erased
+	} else {
 		e.presence = present
 		b.count(t, &want)
-	} else {
-		e.presence = erased
 	}
+	if err := b.sendParts(t, e, &want, note); err != nil {
+		return err
+	}
+	if e.is(isNew) && len(want.parts) == 1 && !want.isDeleted() {
+		e.sum = sumOf(want.parts[0].text) // so the run's last comparison can check the text without the record
+	}
+	return nil
+}
+
+// sendParts numbers all parts of a record, and sends those that no earlier run has sent.
+func (b *builder) sendParts(t *target, e *entry, want *converted, note messageNote) error {
+	msg := want.ImportMessage
 	for i, part := range want.parts {
-		t.messages, t.tally.messages = t.messages+1, t.tally.messages+1
-		msg.Seq, msg.Body, msg.EndsThread = t.messages, part.text, e.is(endsThread) && i == len(want.parts)-1
-		if !t.earlier.Done && msg.Seq == t.earlier.Messages && msg.Mark != t.earlier.Mark {
+		msg.Seq = t.takeOrdinal()
+		msg.Body = part.text
+		msg.EndsThread = e.is(endsThread) && i == len(want.parts)-1
+		interruptedHere := !t.earlier.Done && msg.Seq == t.earlier.Messages
+		if interruptedHere && msg.Mark != t.earlier.Mark { // that run gave this number to another record
 			return t.differs()
 		}
-		note.part = i
 		if note.ts != 0 {
-			msg.Note, note.given = note.encode(), nil
+			note.part = i
+			msg.Note = note.encode()
+			note.given = nil // only the first part has a baseline
 		}
 		attachToRoot(&msg, t.roots[msg.Root])
-		if !isThere(msg.Seq) {
+		if !t.wasSent(msg.Seq) {
 			if err := b.append(t, msg, part.files); err != nil {
 				return err
 			}
 			e.flags |= isNew
 		}
-		msg.Reactions, msg.PinnedBy, msg.Quote, msg.OpensThread = nil, 0, 0, false
-	}
-	if e.is(isNew) && len(want.parts) == 1 && !want.isDeleted() {
-		e.sum = sumOf(want.parts[0].text)
+		msg = asFurtherPart(msg)
 	}
 	return nil
+}
+
+// asFurtherPart removes what only a record's first part has: its reactions, its pin, its quote and its thread.
+func asFurtherPart(msg chat.ImportMessage) chat.ImportMessage {
+	msg.Reactions, msg.PinnedBy, msg.Quote, msg.OpensThread = nil, 0, 0, false
+	return msg
+}
+
+// takeOrdinal counts one more message, and returns its ordinal.
+func (t *target) takeOrdinal() uint64 {
+	t.tally.messages++
+	t.messages++
+	return t.messages
+}
+
+// wasSent reports whether an earlier run has sent a converted message. A continued target converts only what it lacks.
+func (t *target) wasSent(ordinal uint64) bool {
+	return !t.continued && (t.earlier.Done || ordinal <= t.earlier.Messages)
 }
 
 // noteFor gives a zero note to a message that a later run can find by its date, and of which it needs to know nothing else.

@@ -82,7 +82,7 @@ type tally struct {
 	editedTwice int     // here and in Slack
 	otherTexts  int     // although nobody has edited them
 	outdated    int     // messages that lack an edit, a reaction or a pin
-	doubted     int     // see mergeAttached
+	doubted     int     // see merge.admit
 	lateRoots   int     // that came after their stand-ins
 
 	guessedRoots int // see stored.guessed
@@ -139,46 +139,80 @@ func (p *plan) takeSite(site chat.ImportSite) {
 	}
 }
 
+// planAccounts gives each person an account: that of an earlier import, the one that a match names, or a new one.
 func (p *plan) planAccounts(matches []Match) error {
-	earlier, living, taken := map[string]chat.ImportedAccount{}, map[string]chat.Account{}, takenNames{}
-	for _, a := range p.site.Accounts {
-		earlier[a.Source] = a
-	}
+	p.findEarlierAccounts()
+	living := map[string]chat.Account{}
 	for _, a := range p.site.Living {
 		living[chat.Key(a.Name)] = a
-		taken.take(a.Name)
-	}
-	for i, who := range p.people.all {
-		who.uid, who.listedRole = provisionalUID+chat.UID(i), who.role
-		if a, made := earlier[p.people.sourceOf(who)]; made {
-			who.made, who.uid, who.name, who.role, who.existing = true, a.UID, a.Name, a.Role, a.Existing
-			who.erased, who.mayRematch, who.former, who.formerName = a.Erased, a.MayRematch && p.updates(), a.Former, a.FormerName
-		}
 	}
 	for _, m := range matches {
 		if err := p.match(m, living[chat.Key(m.Account)]); err != nil {
 			return err
 		}
 	}
+	taken := p.giveFreeNames()
+	p.giveSimilarNames(taken, living)
 	for _, who := range p.people.all {
-		if who.name == "" && !who.role.Lives() {
-			who.name = accountName(who)
-		} else if who.name == "" && chat.ValidName(who.wanted) && taken.take(who.wanted) {
-			who.name = who.wanted
-		}
-	}
-	for _, who := range p.people.all {
-		if who.name == "" {
-			who.name = taken.takeLike(accountName(who))
-			if other := living[chat.Key(accountName(who))]; !other.Unclaimed && !other.Bot && !who.isProgram() {
-				who.namesake = other.Name
-			}
-		}
 		if who.former != 0 {
 			p.rematched[who.former] = who.uid
 		}
 	}
 	return nil
+}
+
+// findEarlierAccounts gives people the accounts that earlier imports have given them. The others get provisional uids.
+func (p *plan) findEarlierAccounts() {
+	earlier := map[string]chat.ImportedAccount{}
+	for _, a := range p.site.Accounts {
+		earlier[a.Source] = a
+	}
+	for i, who := range p.people.all {
+		who.uid, who.listedRole = provisionalUID+chat.UID(i), who.role
+		if a, made := earlier[p.people.sourceOf(who)]; made {
+			who.made, who.existing, who.erased = true, a.Existing, a.Erased
+			who.uid, who.name, who.role = a.UID, a.Name, a.Role
+			who.former, who.formerName = a.Former, a.FormerName
+			who.mayRematch = a.MayRematch && p.updates()
+		}
+	}
+}
+
+// giveFreeNames is the first round of naming accounts: see plan. It returns the names that are taken after it.
+func (p *plan) giveFreeNames() takenNames {
+	taken := takenNames{}
+	for _, a := range p.site.Living {
+		taken.take(a.Name)
+	}
+	for _, who := range p.people.all {
+		switch {
+		case who.name != "": // from an earlier import or a match
+		case !who.role.Lives(): // only living accounts need unique names
+			who.name = accountName(who)
+		case chat.ValidName(who.wanted):
+			wasFree := taken.take(who.wanted)
+			if wasFree {
+				who.name = who.wanted
+			}
+		}
+	}
+	return taken
+}
+
+// giveSimilarNames is the second round, for those whose names are taken or invalid. living is indexed by chat.Key.
+func (p *plan) giveSimilarNames(taken takenNames, living map[string]chat.Account) {
+	for _, who := range p.people.all {
+		if who.name != "" {
+			continue
+		}
+		name := accountName(who)
+		who.name = taken.takeLike(name)
+		other := living[chat.Key(name)]
+		mayBeSamePerson := !other.Unclaimed && !other.Bot && !who.isProgram()
+		if mayBeSamePerson { // the operator may have forgotten a match
+			who.namesake = other.Name
+		}
+	}
 }
 
 func (p *plan) match(m Match, account chat.Account) error {

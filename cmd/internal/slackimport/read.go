@@ -178,38 +178,26 @@ func decodeAll[T slackarchive.User | slackarchive.Conversation | slackarchive.Sh
 	})
 }
 
+// readLists finds the export's conversations, and the day files of each.
 func (x *Export) readLists() error {
-	known := map[string]*slackarchive.Conversation{}
 	// The private lists come first: what two lists claim must not become public.
-	for k, name := range []string{direct: slackarchive.Directs, group: slackarchive.Multiple, private: slackarchive.Groups, public: slackarchive.Channels} {
-		err := decodeAll(x.archive.List(name), func(r *slackarchive.Conversation) {
-			id := string(cmp.Or(r.ID, r.Name))
-			if first := known[id]; first != nil && first.Name != r.Name && r.Name != "" && first.Name != "" { // two with one id
-				id += "/" + string(r.Name)
-			}
-			if id != "" && known[id] == nil {
-				known[id] = r
-				x.conversations = append(x.conversations, &conversation{record: r, id: id, kind: kindOf(r, kind(k))})
-			}
-		})
-		if err != nil {
+	lists := []string{
+		direct:  slackarchive.Directs,
+		group:   slackarchive.Multiple,
+		private: slackarchive.Groups,
+		public:  slackarchive.Channels,
+	}
+	known := map[string]*slackarchive.Conversation{}
+	for k, name := range lists {
+		add := func(r *slackarchive.Conversation) { x.addListed(r, kind(k), known) }
+		if err := decodeAll(x.archive.List(name), add); err != nil {
 			return err
 		}
 	}
 	slices.SortStableFunc(x.conversations, func(a, b *conversation) int { return cmp.Compare(a.kind, b.kind) })
+	// Exact names come first, so that no conversation takes the folder of another with a similar name.
 	for _, exact := range []bool{true, false} {
-		var without []string
-		for _, c := range x.conversations {
-			for _, folder := range []slackarchive.String{c.record.Name, c.record.ID} {
-				if c.days == nil {
-					c.days = x.archive.TakeDays(string(folder), exact)
-				}
-			}
-			if c.days == nil {
-				without = append(without, string(c.record.Name))
-			}
-		}
-		if err := x.archive.Ambiguous(without); err != nil {
+		if err := x.takeFolders(exact); err != nil {
 			return err
 		}
 	}
@@ -217,6 +205,37 @@ func (x *Export) readLists() error {
 		x.report.adapt("folder", "the folder %q is not read, because no list of conversations has it", folder)
 	}
 	return nil
+}
+
+// addListed adds a list's record, unless known has it already. Records with one id and two names count as two.
+func (x *Export) addListed(r *slackarchive.Conversation, listed kind, known map[string]*slackarchive.Conversation) {
+	id := string(cmp.Or(r.ID, r.Name))
+	first := known[id]
+	sharesID := first != nil && first.Name != r.Name && r.Name != "" && first.Name != ""
+	if sharesID {
+		id += "/" + string(r.Name)
+	}
+	if id != "" && known[id] == nil {
+		known[id] = r
+		x.conversations = append(x.conversations, &conversation{record: r, id: id, kind: kindOf(r, listed)})
+	}
+}
+
+// takeFolders gives each conversation that has no folder yet the one with its name, or else with its id.
+func (x *Export) takeFolders(exact bool) error {
+	var without []string
+	for _, c := range x.conversations {
+		if c.days == nil {
+			c.days = x.archive.TakeDays(string(c.record.Name), exact)
+		}
+		if c.days == nil {
+			c.days = x.archive.TakeDays(string(c.record.ID), exact)
+		}
+		if c.days == nil {
+			without = append(without, string(c.record.Name))
+		}
+	}
+	return x.archive.Ambiguous(without)
 }
 
 func kindOf(r *slackarchive.Conversation, listed kind) kind {

@@ -58,34 +58,23 @@ func (p *plan) byDate() []ref {
 	return order
 }
 
-// reread visits the entries with their records, a window of so many bytes at a time. A missing message has an empty one, or its last edit.
-func (p *plan) reread(targets []*target, order []ref, window int, visit func(*target, *entry, *slackarchive.Message) error) error {
-	r := rereader{Export: p.Export, targets: targets, unread: map[int32]int32{}, cursors: map[int32]*slackarchive.Cursor{}}
-	defer func() {
-		for _, c := range r.cursors {
-			c.Close()
-		}
-	}()
-	for _, at := range order {
-		if e := r.entryAt(at); e.hasPlace() {
-			r.unread[e.day]++
-		}
-	}
+// recordVisitor is called with an entry of a target, and its record.
+type recordVisitor func(*target, *entry, *slackarchive.Message) error
+
+// reread visits the entries with their records, a window of so many bytes at a time.
+func (p *plan) reread(targets []*target, order []ref, window int, visit recordVisitor) error {
+	r := newRereader(p.Export, targets, order)
+	defer r.closeAll()
 	for len(order) > 0 {
 		records, err := r.window(order, window)
 		if err != nil {
 			return err
 		}
 		for i, raw := range records {
-			e, m := r.entryAt(order[i]), &slackarchive.Message{}
-			if e.hasPlace() {
-				m, err = slackarchive.Decode[slackarchive.Message](raw)
-				if e.is(hasEditRecord) {
-					m = m.Changed()
-				}
-				if err != nil || m.TS.Time() != e.ts {
-					return fmt.Errorf("%q has changed since it was checked", p.days[e.day].Name)
-				}
+			e := r.entryAt(order[i])
+			m, err := r.decode(e, raw)
+			if err != nil {
+				return err
 			}
 			if err := visit(targets[order[i].target], e, m); err != nil {
 				return err
@@ -94,6 +83,32 @@ func (p *plan) reread(targets []*target, order []ref, window int, visit func(*ta
 		order = order[len(records):]
 	}
 	return nil
+}
+
+// newRereader counts the records to be read from each day file, so that the file can be closed after its last one.
+func newRereader(x *Export, targets []*target, order []ref) *rereader {
+	r := &rereader{Export: x, targets: targets, unread: map[int32]int32{}, cursors: map[int32]*slackarchive.Cursor{}}
+	for _, at := range order {
+		if e := r.entryAt(at); e.hasPlace() {
+			r.unread[e.day]++
+		}
+	}
+	return r
+}
+
+// decode returns an entry's record. A missing message has an empty one, or its last edit.
+func (r *rereader) decode(e *entry, raw []byte) (*slackarchive.Message, error) {
+	if !e.hasPlace() {
+		return &slackarchive.Message{}, nil
+	}
+	m, err := slackarchive.Decode[slackarchive.Message](raw)
+	if e.is(hasEditRecord) {
+		m = m.Changed()
+	}
+	if err != nil || m.TS.Time() != e.ts { // the first pass has decoded this ts at this place
+		return nil, fmt.Errorf("%q has changed since it was checked", r.days[e.day].Name)
+	}
+	return m, nil
 }
 
 // window reads the first records of order, until they have most bytes.
@@ -148,5 +163,11 @@ func (r *rereader) close(day int32) {
 	if c := r.cursors[day]; c != nil {
 		c.Close()
 		delete(r.cursors, day)
+	}
+}
+
+func (r *rereader) closeAll() {
+	for _, c := range r.cursors {
+		c.Close()
 	}
 }
