@@ -2,26 +2,23 @@ package slackimport
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strings"
 
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
 )
 
-// What a later export changes in a message that is there: its text, its reactions, its pin and its files. What people have changed here stays.
+// A later export can change a message that is there: its text, its files (amend_files.go), and its reactions and its
+// pin (amend_reactions.go). What people have changed in Parley stays. compare.go explains the terms.
 
-// examine compares the messages that an entry has become with its record.
+// examine compares the messages that entry i has become with its record, and amends them if it may.
 func (c *comparison) examine(i int, record *slackarchive.Message) error {
-	t, e, have := c.t, &c.t.entries[i], c.parts[i]
-	isStandIn := func(m *stored) bool { return m.note.flags&noteStandIn != 0 }
-	if real := slices.DeleteFunc(slices.Clone(have), isStandIn); len(real) > 0 {
-		t.tally.lateRoots, have = t.tally.lateRoots+len(have)-len(real), real
-	}
-	slices.SortStableFunc(have, func(a, b *stored) int { return cmp.Compare(a.note.part, b.note.part) })
+	t, e := c.t, &c.t.entries[i]
+	have := currentParts(c.parts[i])
+	t.tally.lateRoots += len(c.parts[i]) - len(have)
 	head, want := have[0], c.convert(t, e, record)
-	if isStandIn(head) && !want.isDeleted() && !c.isGone(e) { // the root itself comes now
+	rootComesNow := head.isStandIn() && !want.isDeleted() && !c.isGone(e)
+	if rootComesNow { // the entry stays absent, so it is imported as a new message
 		t.tally.lateRoots += len(have)
 		return nil
 	}
@@ -31,120 +28,209 @@ func (c *comparison) examine(i int, record *slackarchive.Message) error {
 	if guessedRoot {
 		t.tally.guessedRoots++
 	}
+	hasOnePart := len(have) == 1 && !c.mayBeCut(head)
 	switch {
 	case e.is(hasEditRecord):
 		return c.applyEdit(e, have, record)
-	case guessedRoot:
+	case guessedRoot: // a note would make the guess permanent
 		return nil
-	case c.needsBasis(e, head) && len(have) == 1 && !c.mayBeCut(head):
-		return (&amendment{comparison: c, e: e, have: have, note: head.note}).noteBasis()
-	case want.isDeleted():
+	case hasOnePart && c.needsBaseline(e, head):
+		return c.newAmendment(e, have, want).writeBaseline()
+	case want.isDeleted(): // an import deletes no message
 		return nil
-	case head.Basis.Unsent || head.note.part != 0:
+	case head.Basis.Unsent || !head.isFirstPart(): // it is deleted here, or its first part is erased
 		e.presence = erased
 		return nil
 	}
-	a := amendment{comparison: c, e: e, have: have, want: want, note: head.note}
-	return a.apply()
+	return c.newAmendment(e, have, want).apply()
 }
 
-// isNewerEdit reports whether the export has a later edit than the cluster. Parley's exports do not date their edits.
-func (c *comparison) isNewerEdit(e *entry, m *stored) bool {
-	if e.edited == undatedEdit && m.note.edited != 0 {
-		return !c.older && (m.note.edited == undatedEdit || m.Note == "")
+// currentParts sorts an entry's messages by part. It leaves out stand-ins if the root itself has come since.
+func currentParts(messages []*stored) []*stored {
+	parts := slices.DeleteFunc(slices.Clone(messages), (*stored).isStandIn)
+	if len(parts) == 0 {
+		parts = messages
 	}
-	return e.edited > m.note.edited
+	slices.SortStableFunc(parts, func(a, b *stored) int { return cmp.Compare(a.note.part, b.note.part) })
+	return parts
 }
 
-// amendment brings one imported message up to date with its record. A long record has become several messages, called parts.
+// amendment brings one imported message up to date with its record.
 type amendment struct {
 	*comparison
-	e    *entry
-	have []*stored // by part
-	want converted
-	note messageNote // as the first part will have it
+	e       *entry
+	have    []*stored // by part
+	head    *stored   // the first part, which has the reactions, the pin and the thread
+	revised bool      // any part is revised
+	want    converted
+	note    messageNote // as the first part will have it
 }
 
-// apply sends the steps that remove the differences. If the builder only checks, or the message is spare, it counts the message as outdated instead.
+func (c *comparison) newAmendment(e *entry, have []*stored, want converted) *amendment {
+	a := &amendment{comparison: c, e: e, have: have, head: have[0], want: want, note: have[0].note}
+	a.revised = slices.ContainsFunc(have, (*stored).isRevised)
+	a.note.ts = e.ts
+	return a
+}
+
+// apply sends the steps that remove the differences. A builder that only checks counts the message as outdated instead.
 func (a *amendment) apply() error {
-	t, head, last := a.t, a.have[0], a.have[len(a.have)-1]
-	revised := slices.ContainsFunc(a.have, func(m *stored) bool { return m.Basis.Revised })
-	newText := a.isNewerEdit(a.e, head)
-	switch text := a.want.parts[0].text; {
-	case head.spare: // its text may be that of another record
-	case revised:
-		t.tally.revised = append(t.tally.revised, a.e.ts)
-		if newText {
-			t.tally.editedTwice, newText = t.tally.editedTwice+1, false
-		}
-	case newText:
-		a.note.edited = a.e.edited
-	case a.e.edited == head.note.edited && len(a.have) == 1 && a.e.sum == sumOf(text) && !sameText(textIn(head.Body), textIn(text)):
-		t.tally.otherTexts++
-	}
-	a.note.ts, a.note.parts = a.e.ts, len(a.have)
-	if newText || !revised && (last.note.parts > len(a.have) && last.note.edited == a.e.edited || a.mayBeCut(last)) {
-		a.note.parts = max(len(a.have), len(a.want.parts))
-	}
-	files := a.placeFiles(revised)
-	a.count(t, &a.want)
-	steps := make([]chat.ImportMessage, len(a.have))
-	for i, m := range a.have {
-		steps[i] = a.stepFor(m, a.bodyOf(i, files[i], newText))
-	}
-	if !a.older && !a.e.is(hasEditRecord) {
-		a.mergeAttached(&steps[0])
-	}
-	differs := a.note.parts > len(a.have) || slices.ContainsFunc(steps, func(step chat.ImportMessage) bool { return step.Body != "" || attachedIn(&step) > 0 })
-	if differs && a.checks || head.spare {
-		t.tally.outdated++
-	}
-	outdatedNote := a.note.edited != head.note.edited || a.note.attached != head.note.attached
-	if head.note.flags&noteNoBasis != 0 && head.Note == "" { // a late reply would hide that nobody has touched it
-		outdatedNote = a.e.is(opensThread)
-	}
-	if a.checks || head.spare || !differs && !outdatedNote && !slices.ContainsFunc(slices.Concat(files...), (*file).isDue) {
+	if a.head.spare {
+		a.countSpare()
 		return nil
 	}
-	return a.sendAll(steps, files)
-}
-
-// needsBasis says that the export only names this root, and that its late replies would hide that nobody has touched it here.
-func (c *comparison) needsBasis(e *entry, m *stored) bool {
-	return !c.checks && e.is(isMissing) && m.Note == "" && m.note.flags&noteNoBasis != 0 && !m.Touched && !m.Basis.Unsent && !m.Basis.Revised
-}
-
-// noteBasis notes that a message's reactions and its pin are from Slack, and changes nothing else.
-func (a *amendment) noteBasis() error {
-	n, head := &a.note, a.have[0]
-	n.ts, n.flags, n.given = a.e.ts, n.flags&^noteNoBasis, givenIn(head.Reactions, head.PinnedBy)
-	if len(n.given) > 0 {
-		n.attached = sumOf("unknown") // so the next export's record is read
-	}
-	return a.sendAll([]chat.ImportMessage{a.stepFor(head, "")}, a.placeFiles(false))
-}
-
-// stepFor amends a part. An empty body leaves its text as it is.
-func (a *amendment) stepFor(m *stored, body string) chat.ImportMessage {
-	return chat.ImportMessage{Conversation: a.t.id, Seq: m.Ordinal, OpensThread: a.e.is(opensThread), Body: body, Late: chat.LateImport{Amends: true, Basis: m.Basis}}
-}
-
-// sendAll ends with the first part, whose note says that all is done.
-func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
-	noteOf := func(part int, flags noteFlags) string {
-		n := a.note
-		if part > 0 {
-			n.part, n.flags, n.given = part, flags, nil
+	steps, files := a.makeSteps()
+	differs := a.note.parts > len(a.have) || slices.ContainsFunc(steps, changesMessage)
+	if a.checks {
+		if differs {
+			a.t.tally.outdated++
 		}
-		return n.encode()
+		return nil
 	}
+	filesDue := slices.ContainsFunc(slices.Concat(files...), (*file).isDue)
+	if differs || filesDue || a.needsNewNote() {
+		return a.sendAll(steps, files)
+	}
+	return nil
+}
+
+// countSpare tells the report what a spare message lacks. It sends nothing, because the record may be another's.
+func (a *amendment) countSpare() {
+	why := "nothing tells which message it belongs to"
+	if a.revised {
+		why = editedInParley
+	}
+	pairFiles(a.want.files(), a.storedFiles())
+	a.refuseNewFiles(why)
+	a.count(a.t, &a.want)
+	a.mergeAttached(&chat.ImportMessage{}) // only to count the doubted reactions
+	a.t.tally.outdated++
+}
+
+// makeSteps returns a step for each stored part, and the files of all parts, new ones included. It updates a.note.
+func (a *amendment) makeSteps() (steps []chat.ImportMessage, files [][]*file) {
+	newText := a.compareText()
+	if newText {
+		a.note.edited = a.e.edited
+	}
+	a.note.parts = len(a.have)
+	if newText || !a.revised && a.mayLackParts() {
+		a.note.parts = max(len(a.have), len(a.want.parts)) // no part is removed: see emptyPart
+	}
+	files = a.placeFiles()
+	a.count(a.t, &a.want)
+	for i, m := range a.have {
+		m.sortAsNamed(files[i])
+		steps = append(steps, a.stepFor(m, a.bodyOf(i, files[i], newText)))
+	}
+	a.mergeAttached(&steps[0])
+	return steps, files
+}
+
+// compareText reports whether the record's text replaces the stored one. It counts the differences that remain.
+func (a *amendment) compareText() (newText bool) {
+	tally, editedInSlack := &a.t.tally, a.isNewerEdit(a.e, a.head)
+	switch {
+	case a.revised:
+		tally.revised = append(tally.revised, a.e.ts)
+		if editedInSlack {
+			tally.editedTwice++
+		}
+	case editedInSlack:
+		return true
+	case a.differsWithoutEdit():
+		tally.otherTexts++
+	}
+	return false
+}
+
+// differsWithoutEdit reports whether the texts differ although both sides have the same edit. Only a text that the
+// index knows counts. Others may depend on more than the record, such as the name of somebody whom they mention.
+func (a *amendment) differsWithoutEdit() bool {
+	text := a.want.parts[0].text
+	mustBeEqual := a.e.edited == a.head.note.edited && len(a.have) == 1 && a.e.sum == sumOf(text)
+	return mustBeEqual && !sameText(textIn(a.head.Body), textIn(text))
+}
+
+// mayLackParts reports whether an import may have been interrupted between the parts of this text.
+func (a *amendment) mayLackParts() bool {
+	last := a.have[len(a.have)-1]
+	notePromisesMore := last.note.parts > len(a.have) && last.note.edited == a.e.edited
+	return notePromisesMore || a.mayBeCut(last)
+}
+
+// needsNewNote reports whether the note is worth a step even if nothing else changes.
+func (a *amendment) needsNewNote() bool {
+	if a.head.awaitsFirstNote() {
+		return a.e.is(opensThread) // a late reply would hide that nobody has touched it: see needsBaseline
+	}
+	return a.note.edited != a.head.note.edited || a.note.attached != a.head.note.attached
+}
+
+// emptyPart is the text of a part that an edit has left without one.
+const emptyPart = "…"
+
+// bodyOf returns the new body of part i, or "" if it stays.
+func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
+	m := a.have[i]
+	if m.isRevised() {
+		return ""
+	}
+	text, needsEdit := textIn(m.Body), false
+	if newText {
+		text = a.wantedText(i)
+		// Even the same text is sent once, to mark the message as edited.
+		needsEdit = !m.Edited || !sameText(textIn(text), textIn(m.Body))
+	}
+	if !needsEdit && !m.lacksFileLine(files) {
+		return ""
+	}
+	willBeStored := func(f *file) bool { return f.id != 0 || f.isDue() }
+	body := cmp.Or(withLines(text, files, willBeStored), emptyPart)
+	if len(body) > a.site.MaxBody { // the text matters more than the names of files
+		body = cmp.Or(text, emptyPart)
+	}
+	unchanged := body == m.Body && m.Edited
+	if unchanged || len(body) > a.site.MaxBody {
+		return ""
+	}
+	return body
+}
+
+// wantedText returns the record's text for the stored part i. An edit may have left none for it.
+func (a *amendment) wantedText(i int) (text string) {
+	if i < len(a.want.parts) {
+		text = a.want.parts[i].text
+	}
+	if a.e.is(hasEditRecord) && len(a.want.files()) == 0 { // an edit record need not repeat the files
+		return a.have[i].withUnstoredFiles(text)
+	}
+	return text
+}
+
+// stepFor returns the step that amends a part. An empty body leaves its text as it is.
+func (a *amendment) stepFor(m *stored, body string) chat.ImportMessage {
+	return chat.ImportMessage{
+		Conversation: a.t.id,
+		Seq:          m.Ordinal,
+		OpensThread:  a.e.is(opensThread),
+		Body:         body,
+		Late:         chat.LateImport{Amends: true, Basis: m.Basis},
+	}
+}
+
+func changesMessage(step chat.ImportMessage) bool { return step.Body != "" || attachedIn(&step) > 0 }
+
+// sendAll sends the new parts and the steps. The first part comes last, because its note says that all is done.
+// So if the import is interrupted, the next run amends the message again.
+func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
 	for i := len(a.have); i < a.note.parts; i++ {
-		if err := a.addPart(i, files[i], noteOf(i, noteLate)); err != nil {
+		if err := a.addPart(i, files[i]); err != nil {
 			return err
 		}
 	}
 	for i, step := range slices.Backward(steps) {
-		step.Note = noteOf(i, a.have[i].note.flags)
+		step.Note = a.noteOfPart(i, a.have[i].note.flags)
 		if err := a.append(a.t, step, files[i]); err != nil {
 			return err
 		}
@@ -152,164 +238,38 @@ func (a *amendment) sendAll(steps []chat.ImportMessage, files [][]*file) error {
 	return nil
 }
 
+// noteOfPart encodes the note of part i. A part after the first has its own flags, and no baseline.
+func (a *amendment) noteOfPart(i int, flags noteFlags) string {
+	note := a.note
+	if i > 0 {
+		note.part, note.flags, note.given = i, flags, nil
+	}
+	return note.encode()
+}
+
 // addPart appends a part to a message that an edit has made longer, or whose import was interrupted.
-func (a *amendment) addPart(i int, files []*file, note string) error {
-	t, msg := a.t, a.want.ImportMessage
-	t.messages, t.tally.messages = t.messages+1, t.tally.messages+1
-	msg.Seq, msg.Body, msg.Note, msg.Reactions, msg.PinnedBy, msg.Quote, msg.OpensThread = t.messages, a.want.parts[i].text, note, nil, 0, 0, false
+func (a *amendment) addPart(i int, files []*file) error {
+	msg := asFurtherPart(a.want.ImportMessage)
+	msg.Seq = a.t.takeOrdinal()
+	msg.Note = a.noteOfPart(i, noteLate)
+	msg.Body = a.want.parts[i].text
 	if msg.Body == "" && len(files) == 0 {
 		msg.Body = emptyPart
 	}
 	if msg.Root != 0 {
-		if err := a.readBack(t, []uint64{msg.Root}, func(root *chat.ImportedMessage) { attachToRoot(&msg, root.Basis) }); err != nil {
+		attach := func(root *chat.ImportedMessage) { attachToRoot(&msg, root.Basis) }
+		if err := a.readBack(a.t, []uint64{msg.Root}, attach); err != nil {
 			return err
 		}
 	}
-	return a.append(t, msg, files)
+	return a.append(a.t, msg, files)
 }
 
 // attachToRoot gives a reply its root. If an earlier export has made that a reply itself, it is only quoted.
 func attachToRoot(reply *chat.ImportMessage, root chat.ImportBasis) {
 	reply.Late.Basis = root
 	if root.Message.Placement != chat.InConversation {
-		reply.Root, reply.Quote, reply.Placement, reply.EndsThread = 0, reply.Root, chat.InConversation, false
+		reply.Quote = reply.Root
+		reply.Root, reply.Placement, reply.EndsThread = 0, chat.InConversation, false
 	}
-}
-
-// emptyPart is the text of a part that an edit has left without one.
-const emptyPart = "…"
-
-var fileLines = regexp.MustCompile(`(?:(?:^|\n)\[file: .*\])+$`)
-
-// textIn is a body without the lines that name files, whether those are stored or not.
-func textIn(body string) string {
-	if !strings.HasSuffix(body, "]") {
-		return body
-	}
-	return fileLines.ReplaceAllString(body, "")
-}
-
-// placeFiles lists the files of each part. Stored ones stay where they are, also if Slack has since renamed, hidden or deleted them.
-func (a *amendment) placeFiles(revised bool) [][]*file {
-	placed, wanted := make([][]*file, a.note.parts), a.want.files()
-	var unpaired []*file
-	for i, m := range a.have {
-		for _, f := range m.Files {
-			own := &file{name: f.Name, mediaType: f.Type, size: f.Size, id: f.ID, lost: f.State == chat.FileLost, origin: a.t.originOf(f.ID, m)}
-			placed[i], unpaired = append(placed[i], own), append(unpaired, own)
-		}
-	}
-	for _, same := range []func(f, own *file) bool{
-		func(f, own *file) bool { return f.name == own.name && f.size == own.size },
-		func(f, own *file) bool { return f.name == own.name },
-		func(f, own *file) bool { return f.size == own.size },
-		func(f, _ *file) bool { return f.size == 0 && !f.hasSource() && !f.atSlack },
-	} {
-		for _, f := range wanted {
-			if i := slices.IndexFunc(unpaired, func(own *file) bool { return same(f, own) && !own.isFailedCopyOf(f) }); i >= 0 && f.id == 0 {
-				f.id, f.lost = unpaired[i].id, unpaired[i].lost
-				unpaired = slices.Delete(unpaired, i, i+1)
-			}
-		}
-	}
-	for i, part := range a.want.parts {
-		for _, f := range part.files {
-			switch to := min(i, len(placed)-1); {
-			case f.id != 0:
-			case revised:
-				f.fail("its message was edited in Parley")
-			case a.have[0].spare:
-				f.fail("nothing tells which message it belongs to")
-			case len(placed[to]) == chat.MaxFiles:
-				f.fail("its message has no room for more files")
-			default:
-				placed[to] = append(placed[to], f)
-			}
-		}
-	}
-	return placed
-}
-
-// bodyOf gives the new body of a part, or "" if it stays. It sorts the files as the body names them.
-func (a *amendment) bodyOf(i int, files []*file, newText bool) string {
-	m := a.have[i]
-	lineOf := func(f *file) int { return strings.LastIndex(m.Body, chat.WithFiles("", f.name)) }
-	slices.SortStableFunc(files, func(f, g *file) int { return cmp.Compare(lineOf(f), lineOf(g)) })
-	text := textIn(m.Body)
-	if newText {
-		text = append(slices.Clip(a.want.parts), part{})[min(i, len(a.want.parts))].text
-		if a.e.is(hasEditRecord) && len(a.want.files()) == 0 {
-			text = m.withUnstoredFiles(text)
-		}
-	}
-	unnamed := slices.ContainsFunc(files, func(f *file) bool {
-		namesakes := slices.DeleteFunc(slices.Clone(files), func(g *file) bool { return g.name != f.name })
-		return f.isDue() && strings.Count(m.Body, chat.WithFiles("", f.name)) < len(namesakes)
-	})
-	if m.Basis.Revised || !unnamed && (!newText || m.Edited && sameText(textIn(text), textIn(m.Body))) {
-		return ""
-	}
-	body := cmp.Or(withLines(text, files, func(f *file) bool { return f.id != 0 || f.isDue() }), emptyPart)
-	if len(body) > a.site.MaxBody {
-		body = cmp.Or(text, emptyPart)
-	}
-	if body == m.Body && m.Edited || len(body) > a.site.MaxBody {
-		return ""
-	}
-	return body
-}
-
-// mergeAttached adds the reactions and the pin that are new in Slack, and withdraws those that have gone there.
-//
-// Without a note nothing says what the earlier export had. If people have touched the message here, one who has signed in may have
-// taken a reaction back. That one is left out, and counted.
-func (a *amendment) mergeAttached(step *chat.ImportMessage) {
-	m, wanted := a.have[0], givenIn(a.want.Reactions, a.want.PinnedBy)
-	has, given, doubted := givenIn(m.Reactions, m.PinnedBy), m.note.given, 0
-	guessed := m.note.flags&noteNoBasis != 0
-	if guessed && !m.Touched {
-		given, guessed = has, false
-	}
-	isNew := func(sum uint32, mayHaveActed bool) bool {
-		lacking := !slices.Contains(has, sum) && !slices.Contains(given, sum)
-		if lacking && guessed && mayHaveActed {
-			doubted++
-			return false
-		}
-		return lacking
-	}
-	isGone := func(sum uint32) bool { return slices.Contains(given, sum) && !slices.Contains(wanted, sum) }
-	step.Reactions = reactionsWhere(a.want.Reactions, func(sum uint32, by chat.UID) bool {
-		account, lives := a.living[by]
-		return isNew(sum, lives && !account.Unclaimed)
-	})
-	if a.want.lostReactions == 0 { // else the export does not list all
-		step.Late.Withdrawn = reactionsWhere(m.Reactions, func(sum uint32, _ chat.UID) bool { return isGone(sum) })
-	}
-	step.Late.Unpins = m.PinnedBy != 0 && isGone(pinSum)
-	if a.want.PinnedBy != 0 && isNew(pinSum, true) {
-		step.PinnedBy = a.want.PinnedBy
-	}
-	a.t.tally.doubted += doubted
-	if doubted == 0 {
-		a.note.flags, a.note.attached, a.note.given = a.note.flags&^noteNoBasis, a.e.attached, wanted
-	}
-}
-
-func reactionsWhere(all []chat.ImportedReaction, keep func(sum uint32, by chat.UID) bool) (list []chat.ImportedReaction) {
-	for _, r := range all {
-		if r.By = slices.DeleteFunc(slices.Clone(r.By), func(by chat.UID) bool { return !keep(reactionSum(r.Emoji, by), by) }); len(r.By) > 0 {
-			list = append(list, r)
-		}
-	}
-	return list
-}
-
-// attachedIn counts the reactions and pins that a step adds or withdraws.
-func attachedIn(step *chat.ImportMessage) int {
-	n := len(givenIn(step.Reactions, step.PinnedBy)) + len(givenIn(step.Late.Withdrawn, 0))
-	if step.Late.Unpins {
-		n++
-	}
-	return n
 }

@@ -14,9 +14,36 @@ import (
 	"parley/realnet/progress"
 )
 
-// A comparison reads a conversation back from the cluster, a page at a time, and finds each message's entry: by its note, or else by
-// its date. Most agree with what the index knows of them, and are settled. Only the others are kept, and compared with their records
-// (amend.go). The next comparison of the same run reads those again, and what has come since.
+// A comparison finds what a conversation in the cluster lacks of an export. A message in the export is a record, and
+// the index has a small entry for each. A long record has become several messages in the cluster, called parts.
+//
+// The comparison reads the conversation back, and pairs each message with its entry (pair.go). Most messages agree
+// with their entries, and are settled. Only the others are kept, compared with their records, and amended (amend.go).
+// The next comparison of the same run reads those again, and what has come since.
+//
+// These files use the following terms. In the examples, a team has imported an export in March, has tried Parley while
+// it went on using Slack, and now imports an export of April.
+//
+//   - A note is what an import stores beside a message: its ts, which is Slack's id for it, and what the export said
+//     of it (notes.go). Most plain messages need none, and imports below level 8 wrote none. A message without a note
+//     is found by its date, which is its ts cut to the millisecond.
+//   - The baseline is the note's list of reactions and the pin. It shows on which side they have changed. Say April's
+//     export has Ada's reaction, and the cluster lacks it. If the baseline has it, she has taken it back in Parley.
+//     Otherwise it is new in Slack, and is added.
+//   - The basis is the state of a message as it was read back (chat.ImportBasis). A step that amends the message, or
+//     replies to it, carries the basis, because the cluster cannot read rows while it applies a step.
+//   - A message is revised if somebody has edited or deleted it in Parley. That wins over an edit in Slack. The
+//     importer cannot read the new text.
+//   - A stand-in is a deleted message that takes the place of a thread's root. If March's export has a reply to a
+//     message of February, but not that message, the reply gets a stand-in. So does a reply whose root is erased.
+//
+// The last two terms concern messages without notes that share a millisecond. Say a bot has posted "a" and "b" in one.
+//
+//   - They are spare if their author has more messages there than records, and no text tells which is which. If April's
+//     export has only "c", Slack has deleted one and edited the other. Amending could overwrite the wrong one, so both
+//     stay, and the report counts an outdated message.
+//   - They are guessed if the export only names one of them. If April's export begins after both, and has a reply to
+//     one, the reply goes to the first that fits. The report says that its root is a guess.
 
 // presence says what the cluster has of an entry.
 type presence uint8
@@ -38,23 +65,141 @@ type compared struct {
 // stored is a message that was read back.
 type stored struct {
 	chat.ImportedMessage
-	note    messageNote
-	guessed bool // another message of its millisecond may be the root that the export only names
-	spare   bool // it may be a message that Slack has deleted, and another of its millisecond the one that the export means
+	note           messageNote // decoded from Note, or else made by inferNote
+	guessed, spare bool        // see the terms above. Only pairByText sets them
 }
 
+func (m *stored) date() int64       { return m.Basis.Message.Date }
+func (m *stored) author() chat.UID  { return m.Basis.Message.Author }
+func (m *stored) hasNote() bool     { return m.Note != "" }
+func (m *stored) hasBaseline() bool { return m.note.flags&noteNoBaseline == 0 }
+func (m *stored) isLate() bool      { return m.note.flags&noteLate != 0 }
+func (m *stored) isStandIn() bool   { return m.note.flags&noteStandIn != 0 }
+func (m *stored) isFirstPart() bool { return m.note.part == 0 }
+func (m *stored) isRevised() bool   { return m.Basis.Revised }
+
+// cameDeleted reports whether the message was imported without a text: as a stand-in, or because Slack had deleted it.
+func (m *stored) cameDeleted() bool { return m.Basis.Unsent && !m.isRevised() }
+
+// awaitsFirstNote reports whether the message was imported below level 8, and no import has amended it since.
+func (m *stored) awaitsFirstNote() bool { return !m.hasNote() && !m.hasBaseline() }
+
+// comparison holds the messages of one target that are read back and not settled.
 type comparison struct {
 	*builder
 	t           *target
 	first, last int64 // the span of the first import
 
-	parts   map[int][]*stored   // by entry
+	parts   map[int][]*stored   // the paired messages, by entry
 	sameAge []*stored           // the last ones without notes, which have one date
 	unsure  map[int64][]*stored // such lists that only texts can tell apart, by date
 }
 
-// readBack calls each for the messages with some ordinals. It asks for the next two pages meanwhile, because each page waits for the
-// leader, and keeps only one core of the server busy. A third would take the last of the store's readers from people.
+// compare sets the presence of a target's entries, counts them, and amends those that differ.
+func (b *builder) compare(t *target) error {
+	c := comparison{builder: b, t: t, parts: map[int][]*stored{}, unsure: map[int64][]*stored{}}
+	c.first, c.last = spanOf(t.earlier.Mark)
+	ordinals := c.begin()
+	if err := b.readBack(t, ordinals, c.take); err != nil {
+		return err
+	}
+	c.pairByDate() // the last millisecond still waits
+	t.compared.through, t.messages = t.now.Total, t.now.Total
+	if err := c.pairUnsure(); err != nil {
+		return err
+	}
+	if err := c.withRecords(slices.Sorted(maps.Keys(c.parts)), c.examine); err != nil {
+		return err
+	}
+	for i := range t.entries {
+		switch e := &t.entries[i]; {
+		case e.presence == absent && c.isGone(e):
+			e.presence = erased
+		case e.presence == settled:
+			t.tally.messages++
+		}
+	}
+	progress.From(b.ctx).Add(1)
+	return nil
+}
+
+// begin forgets what is not settled, and lists what is to be read.
+func (c *comparison) begin() (ordinals []uint64) {
+	t := c.t
+	t.tally = tally{}
+	anew := t.compared == nil || t.compared.expired != t.now.Expired // retention may have erased settled messages
+	if anew {
+		t.compared = &compared{through: t.now.Expired, expired: t.now.Expired, expiredMs: max(c.last/1e6, t.now.Newest)}
+	}
+	for i := range t.entries {
+		if e := &t.entries[i]; anew || e.presence != settled {
+			e.presence, e.seq = absent, 0
+		}
+	}
+	ordinals, t.compared.again = t.compared.again, nil
+	slices.Sort(ordinals)
+	for n := t.compared.through + 1; n <= t.now.Total; n++ {
+		ordinals = append(ordinals, n)
+	}
+	return ordinals
+}
+
+// readAgain makes the next comparison read a message, because it is not settled.
+func (c *comparison) readAgain(m *stored) {
+	c.t.compared.again = append(c.t.compared.again, m.Ordinal)
+}
+
+// isGone reports whether an entry that the cluster lacks must not be imported.
+func (c *comparison) isGone(e *entry) bool {
+	expired := c.t.now.Expired > 0 && e.ts/1e6 <= c.t.compared.expiredMs
+	onlyAnEdit := e.is(hasEditRecord) && !e.is(opensThread) // Slack keeps the edits of deleted messages too
+	return expired || onlyAnEdit || c.t.withheld[e.ts]
+}
+
+// found records that m is the entry's message.
+func (e *entry) found(as presence, m *stored) {
+	e.presence, e.seq = as, uint32(m.Ordinal)
+	if m.cameDeleted() {
+		e.flags |= hasStandIn
+	}
+}
+
+// agrees reports whether the index alone shows that the message is up to date, so that its record need not be read.
+func (c *comparison) agrees(e *entry, m *stored) bool {
+	if m.note.parts != 1 || m.isRevised() || c.isNewerEdit(e, m) {
+		return false
+	}
+	if e.is(isMissing | isTombstone) { // the export has no content to compare
+		return !c.needsBaseline(e, m)
+	}
+	otherText := m.Basis.Unsent || e.sum != 0 && e.sum != sumOf(m.Body)
+	if otherText || e.is(needsRecord) || c.mayBeCut(m) {
+		return false
+	}
+	if !m.hasBaseline() { // it can do without one while neither side has reactions, a pin or replies
+		return e.attached == 0 && m.Basis.Activity == "" && !e.is(opensThread)
+	}
+	return c.older || e.attached == m.note.attached // an older export changes no reactions
+}
+
+// isNewerEdit reports whether the export has a later edit than the cluster.
+func (c *comparison) isNewerEdit(e *entry, m *stored) bool {
+	if e.edited == undatedEdit && m.note.edited != 0 {
+		// Parley's exports do not date their edits. If the cluster's edit has no date either, the export's age decides.
+		bothUndated := m.note.edited == undatedEdit || !m.hasNote()
+		return bothUndated && !c.older
+	}
+	return e.edited > m.note.edited
+}
+
+// mayBeCut reports whether an import without notes was interrupted behind this message, which may have more parts.
+func (c *comparison) mayBeCut(m *stored) bool {
+	return !m.hasNote() && !c.t.earlier.Done && m.Ordinal == c.t.note.Unnoted
+}
+
+// readBack calls each for the messages with some ordinals. It asks for the next two pages meanwhile, because each page
+// waits for the leader, and keeps only one core of the server busy. A third would take the last of the store's readers
+// from people.
 func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMessage)) error {
 	const pageBytes, ahead = 32 << 20, 2
 	type page struct {
@@ -101,171 +246,6 @@ func (r *run) readBack(t *target, ordinals []uint64, each func(*chat.ImportedMes
 	return nil
 }
 
-// compare sets the presence of a target's entries, counts them, and amends those that differ.
-func (b *builder) compare(t *target) error {
-	c := comparison{builder: b, t: t, parts: map[int][]*stored{}, unsure: map[int64][]*stored{}}
-	c.first, c.last = spanOf(t.earlier.Mark)
-	ordinals := c.begin()
-	if err := b.readBack(t, ordinals, c.take); err != nil {
-		return err
-	}
-	c.endSameAge()
-	t.compared.through, t.messages = t.now.Total, t.now.Total
-	if err := c.matchByText(); err != nil {
-		return err
-	}
-	if err := c.withRecords(slices.Sorted(maps.Keys(c.parts)), c.examine); err != nil {
-		return err
-	}
-	for i := range t.entries {
-		if e := &t.entries[i]; e.presence == absent && c.isGone(e) {
-			e.presence = erased
-		} else if e.presence == settled {
-			t.tally.messages++
-		}
-	}
-	progress.From(b.ctx).Add(1)
-	return nil
-}
-
-// begin forgets what is not settled, and lists what is to be read.
-func (c *comparison) begin() (ordinals []uint64) {
-	t := c.t
-	anew := t.compared == nil || t.compared.expired != t.now.Expired
-	t.tally = (tally{})
-	if anew {
-		t.compared = &compared{through: t.now.Expired, expired: t.now.Expired, expiredMs: max(c.last/1e6, t.now.Newest)}
-	}
-	for i := range t.entries {
-		if e := &t.entries[i]; anew || e.presence != settled {
-			e.presence, e.seq = absent, 0
-		}
-	}
-	ordinals, t.compared.again = t.compared.again, nil
-	slices.Sort(ordinals)
-	for n := t.compared.through + 1; n <= t.now.Total; n++ {
-		ordinals = append(ordinals, n)
-	}
-	return ordinals
-}
-
-// isGone says that an entry which the cluster lacks must not be imported.
-func (c *comparison) isGone(e *entry) bool {
-	return c.t.now.Expired > 0 && e.ts/1e6 <= c.t.compared.expiredMs || c.t.withheld[e.ts] || e.is(hasEditRecord) && !e.is(opensThread)
-}
-
-// take pairs a message with its entry by its note. One without a note waits in sameAge until all of its millisecond are read.
-func (c *comparison) take(read *chat.ImportedMessage) {
-	t, m, date := c.t, &stored{ImportedMessage: *read, note: decodeNote(read.Note)}, read.Basis.Message.Date
-	if m.Ordinal == t.now.Expired+1 && m.note.flags&noteLate == 0 {
-		t.compared.expiredMs = date
-	}
-	if len(c.sameAge) > 0 && (c.sameAge[0].Basis.Message.Date != date || m.note.flags&noteLate != 0) { // a late root must find its stand-in
-		c.endSameAge()
-	}
-	if m.note.ts == 0 {
-		c.sameAge = append(c.sameAge, c.guessNote(m))
-	} else if i, found := slices.BinarySearchFunc(t.entries, m.note.ts, compareTS); found {
-		c.assign(i, m)
-	}
-}
-
-// guessNote fills in what can be known of a message without a note. Its export had all edits from before its last message.
-func (c *comparison) guessNote(m *stored) *stored {
-	m.note.parts = 1
-	if m.Ordinal <= c.t.note.Unnoted {
-		m.note.flags = noteNoBasis
-	}
-	if m.Basis.Unsent && !m.Basis.Revised && m.Basis.Message.Date < c.first/1e6 {
-		m.note.flags |= noteStandIn
-	}
-	if m.Edited && !m.Basis.Revised {
-		m.note.edited = max(uint32(c.workspace.Unnoted/1e9), undatedEdit+1)
-	}
-	return m
-}
-
-// entriesAt returns the indexes of the entries to which the first import may have given this date.
-func (c *comparison) entriesAt(date int64) (list []int) {
-	entries := c.t.entries
-	i, _ := slices.BinarySearchFunc(entries, date*1e6, compareTS)
-	for ; i < len(entries) && entries[i].ts/1e6 == date && entries[i].ts <= c.last; i++ {
-		if entries[i].ts >= c.first || date < c.first/1e6 || entries[i].is(isMissing) {
-			list = append(list, i)
-		}
-	}
-	for _, ts := range c.t.from.redated[date] {
-		if i, found := slices.BinarySearchFunc(entries, ts, compareTS); found {
-			list = append(list, i)
-		}
-	}
-	return list
-}
-
-// endSameAge pairs the waiting message with its entry if only one fits. Otherwise it leaves the messages to matchByText.
-func (c *comparison) endSameAge() {
-	if len(c.sameAge) == 0 {
-		return
-	}
-	m := c.sameAge[0]
-	switch date, list := m.Basis.Message.Date, c.entriesAt(m.Basis.Message.Date); {
-	case len(list) == 1 && len(c.sameAge) == 1 && len(c.t.from.redated) == 0 && !c.isPaired(list[0]) && c.mayBeBy(&c.t.entries[list[0]], m):
-		c.assign(list[0], m)
-	case len(list) > 0:
-		c.unsure[date] = append(c.unsure[date], c.sameAge...)
-		for _, m := range c.sameAge {
-			c.t.compared.again = append(c.t.compared.again, m.Ordinal)
-		}
-	}
-	c.sameAge = c.sameAge[:0]
-}
-
-func (c *comparison) mayBeBy(e *entry, m *stored) bool {
-	if e.author == nobody || m.Basis.Unsent && !m.Basis.Revised {
-		return true
-	}
-	who, author := c.people.all[e.author], m.Basis.Message.Author
-	return author == who.uid || author == who.former || c.labels[author] // an app may have got another name, and a huddle its starter
-}
-
-func (c *comparison) assign(i int, m *stored) {
-	switch e := &c.t.entries[i]; {
-	case e.presence == settled:
-	case c.parts[i] == nil && c.agrees(e, m):
-		e.found(settled, m)
-	default:
-		c.parts[i], c.t.compared.again = append(c.parts[i], m), append(c.t.compared.again, m.Ordinal)
-	}
-}
-
-func (e *entry) found(as presence, m *stored) {
-	e.presence, e.seq = as, uint32(m.Ordinal)
-	if m.Basis.Unsent && !m.Basis.Revised {
-		e.flags |= hasStandIn
-	}
-}
-
-// agrees reports whether the index alone shows that the message is up to date, so that its record need not be read.
-func (c *comparison) agrees(e *entry, m *stored) bool {
-	n := &m.note
-	switch {
-	case n.parts != 1 || m.Basis.Revised:
-		return false
-	case e.is(isMissing | isTombstone):
-		return !c.isNewerEdit(e, m) && !c.needsBasis(e, m)
-	case e.is(needsRecord), m.Basis.Unsent, c.isNewerEdit(e, m), e.sum != 0 && e.sum != sumOf(m.Body), c.mayBeCut(m):
-		return false
-	case n.flags&noteNoBasis != 0:
-		return e.attached == 0 && m.Basis.Activity == "" && !e.is(opensThread)
-	}
-	return c.older || e.attached == n.attached
-}
-
-// mayBeCut says that an import without notes was interrupted behind this message, which may have more parts.
-func (c *comparison) mayBeCut(m *stored) bool {
-	return m.Note == "" && !c.t.earlier.Done && m.Ordinal == c.t.note.Unnoted
-}
-
 // withRecords visits some entries, in rising order.
 func (c *comparison) withRecords(entries []int, visit func(int, *slackarchive.Message) error) error {
 	order := make([]ref, len(entries))
@@ -277,109 +257,6 @@ func (c *comparison) withRecords(entries []int, visit func(int, *slackarchive.Me
 		entries = entries[1:]
 		return cmp.Or(visit(i, m), c.ctx.Err())
 	})
-}
-
-// matchByText pairs the entries and messages of one millisecond: first those that their text tells apart, then the others in their order.
-func (c *comparison) matchByText() error {
-	var entries []int
-	for date := range c.unsure {
-		entries = append(entries, c.entriesAt(date)...)
-	}
-	slices.Sort(entries)
-	for _, onlyCertain := range []bool{true, false} {
-		entries = slices.DeleteFunc(slices.Compact(entries), c.isPaired)
-		err := c.withRecords(entries, func(i int, record *slackarchive.Message) error {
-			c.takeUnsure(i, c.convert(c.t, &c.t.entries[i], record), onlyCertain)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *comparison) isPaired(i int) bool {
-	return c.t.entries[i].presence == settled || slices.ContainsFunc(c.parts[i], func(m *stored) bool { return m.note.part == 0 })
-}
-
-func (c *comparison) takeUnsure(i int, want converted, onlyCertain bool) {
-	e, list := &c.t.entries[i], c.unsure[want.Date]
-	unpaired := slices.DeleteFunc(c.entriesAt(want.Date), c.isPaired)
-	revised := slices.ContainsFunc(list, func(m *stored) bool { return m.Basis.Revised })
-	sameText := func(m *stored) bool {
-		byOrder := len(list) <= len(unpaired) && (revised || c.isNewerEdit(e, m)) // none is deleted, and after an edit texts can mislead
-		unknown := m.Basis.Revised || e.is(isMissing) && !m.Basis.Unsent
-		return c.mayBeBy(e, m) && !unknown && !byOrder && sameText(textIn(m.Body), textIn(want.parts[0].text))
-	}
-	from := slices.IndexFunc(list, sameText)
-	if onlyCertain && (from < 0 || slices.ContainsFunc(list[from+1:], sameText)) {
-		return
-	}
-	exact := from >= 0
-	if !exact {
-		from = slices.IndexFunc(list, func(m *stored) bool { return c.mayBeBy(e, m) })
-	}
-	if from < 0 {
-		return
-	}
-	if !exact && !want.isDeleted() && c.outnumber(list[from:], unpaired) {
-		c.markSpare(list[from:], unpaired)
-	}
-	to := from + 1
-	for ; to < len(list) && list[to].follows(list[to-1]); to++ {
-		if to-from >= len(want.parts) && (exact || !c.mayGoOn(list[to-1])) { // an edit may have made it shorter
-			break
-		}
-		list[to].note.part = to - from
-	}
-	if e.is(isMissing) && len(list) > 1 {
-		for _, m := range list {
-			m.guessed = true
-		}
-	}
-	c.parts[i] = append(c.parts[i], list[from:to]...)
-	c.unsure[want.Date] = slices.Delete(list, from, to)
-}
-
-// follows says that m comes right after a message of the same author.
-func (m *stored) follows(before *stored) bool {
-	return m.Ordinal == before.Ordinal+1 && m.Basis.Message.Author == before.Basis.Message.Author
-}
-
-// mayGoOn says that m is long enough to have a further part.
-func (c *comparison) mayGoOn(m *stored) bool { return len(m.Body) >= c.site.MaxBody/2 }
-
-// outnumber says that the first message's author has more of these messages than of these entries. What may be a further part does not count.
-func (c *comparison) outnumber(messages []*stored, entries []int) bool {
-	more := 1
-	for i, m := range messages[1:] {
-		isPart := m.follows(messages[i]) && c.mayGoOn(messages[i])
-		if !isPart && m.Basis.Message.Author == messages[0].Basis.Message.Author {
-			more++
-		}
-	}
-	for _, i := range entries {
-		if c.mayBeBy(&c.t.entries[i], messages[0]) {
-			more--
-		}
-	}
-	return more > 0
-}
-
-// markSpare marks all messages by the first one's author. If one was changed here, any of that author's entries may have its earlier text.
-func (c *comparison) markSpare(messages []*stored, entries []int) {
-	revised := false
-	for _, m := range messages {
-		if m.Basis.Message.Author == messages[0].Basis.Message.Author {
-			m.spare, revised = true, revised || m.Basis.Revised
-		}
-	}
-	for _, i := range entries {
-		if e := &c.t.entries[i]; revised && c.mayBeBy(e, messages[0]) {
-			c.t.tally.revised = append(c.t.tally.revised, e.ts)
-		}
-	}
 }
 
 // withhold keeps out of a target what people have erased or edited in the conversations that it replaces.

@@ -50,10 +50,11 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 	if author, known := c.people.byID[string(record.User)]; known {
 		edited.author = author
 	}
-	if head.Basis.Unsent || head.note.part != 0 || !c.isNewerEdit(e, head) {
+	if head.Basis.Unsent || !head.isFirstPart() || !c.isNewerEdit(e, head) {
 		return nil
 	}
-	if head.Note == "" && (e.is(sharesDate) || len(c.unsure[was.Date]) > 0 || !c.mayBeBy(&edited, head)) { // it may be another message of that millisecond
+	dateIsAmbiguous := e.is(sharesDate) || len(c.unsure[was.Date]) > 0 || !c.mayBeBy(&edited, head)
+	if !head.hasNote() && dateIsAmbiguous { // it may be another message of that millisecond
 		c.t.tally.outdated++
 		return nil
 	}
@@ -66,8 +67,7 @@ func (c *comparison) applyEdit(e *entry, have []*stored, record *slackarchive.Me
 	if was.Placement != chat.InConversation {
 		want.Root = head.Ordinal // the thread's root is not known, so further parts quote the reply: see attachToRoot
 	}
-	a := amendment{comparison: c, e: &edited, have: have, want: want, note: head.note}
-	return a.apply()
+	return c.newAmendment(&edited, have, want).apply()
 }
 
 // withUnstoredFiles adds to a text the lines of those files of which the message has only the names. They stand before those of stored ones.

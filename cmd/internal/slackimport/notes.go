@@ -20,15 +20,15 @@ type messageNote struct {
 	flags       noteFlags
 	edited      uint32   // as in entry
 	attached    uint32   // the same
-	given       []uint32 // the sums of the reactions and the pin that the export had
+	given       []uint32 // the baseline: the sums of the reactions and the pin that the export had
 }
 
 type noteFlags uint8
 
 const (
-	noteLate    noteFlags = 1 << iota // an update has brought it, so messages before it may be younger
-	noteStandIn                       // it stands for a root that was missing or erased
-	noteNoBasis                       // it was imported without notes, and given is only a guess
+	noteLate       noteFlags = 1 << iota // an update has brought it, so messages before it may be younger
+	noteStandIn                          // it stands for a root that was missing or erased
+	noteNoBaseline                       // it was imported without notes, and given is only a guess
 )
 
 func (n *messageNote) encode() string {
