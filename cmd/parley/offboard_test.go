@@ -36,7 +36,7 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("bob", 0, "room info ops", `owners: +ada\n`)
 	p.prints("bob", 0, "room info ops --json", `"owners":\["ada"\]`)
 	p.prints("bob", 0, "send ada urgent", "ada is suspended, and cannot read this")
-	p.prints("bob", 0, "hook list ops --json", `"state":"active".*"why":"maker suspended","stopped":true`)
+	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"why":"maker suspended"`)
 	p.prints("bob", 0, "hook list ops", `never used\n`)
 	p.prints("bob", exit.Usage, "user erase ada", "end for good")
 	p.prints("bob", 0, "hook take ops alerts", "is yours, with the same URL")

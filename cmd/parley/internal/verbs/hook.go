@@ -45,7 +45,7 @@ const defaultHookName = "webhook"
 type hookJSON struct {
 	V      int      `json:"v"`
 	T      string   `json:"t"`     // hook
-	State  string   `json:"state"` // active, created, taken, revoked; pending: nobody knows yet whether its URL works
+	State  string   `json:"state"` // active, stopped, created, taken, revoked; pending: nobody knows yet whether its URL works
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
 	Conv   string   `json:"conv"`
@@ -55,8 +55,6 @@ type hookJSON struct {
 	URL    string   `json:"url,omitempty"`
 	Pos    uint64   `json:"pos,omitempty"`
 	Why    string   `json:"why,omitempty"` // it is stopped
-
-	Stopped bool `json:"stopped,omitempty"` // its state stays active, by which scripts find the webhooks that exist
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
@@ -258,7 +256,9 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		for i, line := range overview.Table(rows) {
 			listed := hookObject(hooks[i], "active")
 			listed.Why = whyStopped(hooks[i])
-			listed.Stopped = listed.Why != ""
+			if listed.Why != "" {
+				listed.State = "stopped"
+			}
 			r.Add(listed, line)
 		}
 		if slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }) {
