@@ -130,7 +130,7 @@ func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 	return s.list(ctx, true)
 }
 
-func (s *Store) list(ctx context.Context, durable bool) (all []Copy, failed error) {
+func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed error) {
 	if _, err := os.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -143,7 +143,7 @@ func (s *Store) list(ctx context.Context, durable bool) (all []Copy, failed erro
 		}
 		dir := filepath.Join(s.dir, shardName(shard))
 		found, err := listShard(dir, shard)
-		if durable && len(found) > 0 {
+		if withSync && len(found) > 0 {
 			if unsynced := durable.SyncDir(dir); unsynced != nil {
 				found, err = nil, unsynced
 			}
