@@ -42,12 +42,12 @@ type Report struct {
 type Counts struct {
 	Checked int `json:"checked"` // operations on the objects that were decided
 	Unknown int `json:"unknown"` // operations on the others
-	Steps   int `json:"steps"`
+	Steps   int `json:"steps"`   // of the model, as Options.Budget counts them
 
-	Sends        int `json:"sends"` // acknowledged ones in the history
-	SendsChecked int `json:"sends_checked"`
-	Pages        int `json:"pages"`
-	PagesChecked int `json:"pages_checked"`
+	Sends        int `json:"sends"`         // acknowledged ones in the history
+	SendsChecked int `json:"sends_checked"` // those of them on the objects that were decided
+	Pages        int `json:"pages"`         // answered reads of messages in the history
+	PagesChecked int `json:"pages_checked"` // those of them on the objects that were decided
 }
 
 // Add adds the counts of another history.
@@ -67,6 +67,7 @@ func (c Counts) Percent() int {
 	return min(share(c.SendsChecked, c.Sends), share(c.PagesChecked, c.Pages))
 }
 
+// String says how many operations were checked, and how many were not.
 func (c Counts) String() string {
 	text := fmt.Sprintf("Porcupine checked %d operations", c.Checked)
 	if c.Unknown > 0 {
@@ -84,7 +85,8 @@ func (r Report) String() string {
 	return text
 }
 
-// Check checks a well-formed history, such as lin.Read returns. The report depends on nothing but the history and the options.
+// Check checks a well-formed history, such as lin.Read returns. It does not check the form: for a malformed history,
+// the verdict means nothing. The report depends on nothing but the history and the options.
 func Check(h *lin.History, o Options) Report {
 	rec := readCalls(h)
 	people := findAccounts(rec.calls)
