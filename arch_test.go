@@ -160,8 +160,15 @@ var rooms = []room{
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "internal/onetime internal/openid internal/slackid realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json golang.org/x/text google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests: "core/chat core/raft realnet/realnettest " + goja},
+	{name: "realnet/web/internal/httpbase", ours: "realnet"},
+	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
+		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/wire",
+		modules: websocket + " golang.org/x/text"},
+	{name: "realnet/web", ours: inRealnet("certs media pages transfer words") + "core/chat core/replica core/session " +
+		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
+		"realnet/web/internal/httpbase realnet/web/internal/webapi",
+		modules: websocket + " github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
+		tests:   "core/raft realnet/realnettest realnet/trust " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},

@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/realnettest"
+	"parley/realnet/web/internal/webapi"
 )
 
 // flood makes so many requests on each of some connections, each with a key of its own.
@@ -61,7 +62,7 @@ func BenchmarkPostMessage(b *testing.B) {
 				var api, hook time.Duration
 				for b.Loop() {
 					api += bot.flood(client, "/api/chat.postMessage", body, connections, each)
-					hook += bot.flood(client, hooksPath+bot.token, body, connections, each)
+					hook += bot.flood(client, webapi.HooksPath+bot.token, body, connections, each)
 				}
 				b.ReportMetric(float64(b.N*connections*each)/api.Seconds(), "api/s")
 				b.ReportMetric(float64(b.N*connections*each)/hook.Seconds(), "webhook/s")
@@ -90,7 +91,8 @@ func BenchmarkUnreadSocket(b *testing.B) {
 				c := start(b, Config{}, realnettest.Options{NoSearch: true}).Upgraded()
 				operateOn(b, c, chat.Set{Name: "max-queue", Value: "100000"})
 				s, writer := newAPIBot(b, c, "deaf").connect(), newAPIBot(b, c, "writer")
-				writer.flood(floodClient(b), hooksPath+writer.token, "channel=@deaf&text="+strings.Repeat("x", 4000), 16, messages/16)
+				writer.flood(floodClient(b), webapi.HooksPath+writer.token,
+					"channel=@deaf&text="+strings.Repeat("x", 4000), 16, messages/16)
 				open := heap()
 				if !served() {
 					b.Fatal("the server has closed the socket before it was measured: the machine is too busy")

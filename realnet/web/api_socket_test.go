@@ -11,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
+	"parley/realnet/web/internal/webapi"
 )
 
 // apiSocket is a program's end of Socket Mode.
@@ -90,11 +91,11 @@ func TestSocketModeCatchesUp(t *testing.T) {
 	tier.Slow(t)
 	room, b := botInOps(t, 1)
 	operateOn(t, room.c, chat.Set{Name: "max-queue", Value: "20"})
-	for i := range 3 * openEnvelopes {
+	for i := range 3 * webapi.OpenEnvelopes {
 		room.do(chat.Send{To: "#ops", Body: fmt.Sprint(i)})
 	}
 	s := b.connect()
-	for i := range 3 * openEnvelopes {
+	for i := range 3 * webapi.OpenEnvelopes {
 		s.ack(s.next()).has(eventText, fmt.Sprint(i))
 	}
 }

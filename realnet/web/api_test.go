@@ -17,6 +17,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/webapi"
 )
 
 // apiBot calls the Web API at one server.
@@ -189,7 +190,7 @@ func TestAPIFindsATSByItsDate(t *testing.T) {
 		b.fails("message_not_found", "chat.getPermalink", "channel", "old", "message_ts", ts)
 	}
 	b.ok("conversations.join", "channel", "old")
-	b.ok("chat.postMessage", "channel", "old", "text", "hi", "thread_ts", "20.123456").has("message.thread_ts", tsOf(20_123, 2))
+	b.ok("chat.postMessage", "channel", "old", "text", "hi", "thread_ts", "20.123456").has("message.thread_ts", "0000000020.000002")
 }
 
 // Lists come in pages, an id from before a conversation's first message stays good, and imported ids are known.
@@ -242,7 +243,7 @@ func TestAPIBadInput(t *testing.T) {
 		{"invalid_json", "chat.postMessage", `{"channel": "ops", "text": "x", "blocks": ` + deep + `}`},
 		{"invalid_blocks", "chat.postMessage", "channel=ops&text=x&blocks=" + deep},
 		{"invalid_form_data", "chat.postMessage", "hello"},
-		{"msg_too_long", "chat.postMessage", "channel=ops&text=" + strings.Repeat("x", maxPayload)},
+		{"msg_too_long", "chat.postMessage", "channel=ops&text=" + strings.Repeat("x", webapi.MaxPayload)},
 		{"msg_too_long", "chat.update", "channel=ops&ts=" + ts + "&text=" + strings.Repeat("x", 70_000)},
 		{"invalid_arguments", "files.getUploadURLExternal", "filename=a&length=-1"},
 		{"file_upload_size_restricted", "files.getUploadURLExternal", "filename=a&length=9223372036854775807"},
@@ -258,14 +259,14 @@ func TestAPINeedsABotsToken(t *testing.T) {
 	room, b := botInOps(t, 1)
 	bare := apiBot{visitor: visit(t, room.c, 0).signUp("bob")}
 	bare.ok("auth.test", "token", "xoxb-"+b.token).has("user", "echo")
-	large := "{" + strings.Repeat("x", largePayload) // which is not parsed for a wrong token
+	large := "{" + strings.Repeat("x", webapi.LargePayload) // which is not parsed for a wrong token
 	b.raw("auth.test", large).has("error", "invalid_json")
 	apiBot{b.visitor, "wrong"}.at(room.c, 0).raw("auth.test", large).has("error", "invalid_auth")
 	operateOn(t, room.c, chat.Suspend{Name: "echo"})
-	for method := range apiMethods {
+	for _, method := range webapi.MethodNames {
 		bare.fails("not_authed", method+"?token="+b.token)
 		bare.fails("invalid_auth", method, "token", "wrong")
-		bare.fails("invalid_auth", method, "token", strings.TrimPrefix(room.path, hooksPath))
+		bare.fails("invalid_auth", method, "token", strings.TrimPrefix(room.path, webapi.HooksPath))
 		b.fails("account_inactive", method)
 	}
 }
@@ -379,7 +380,7 @@ func TestAPIUploads(t *testing.T) {
 	file := strings.TrimPrefix(b.ok("conversations.history", "channel", "ops").has("messages.0.text", "see").get("messages.0.files.2.url_private"), b.url)
 	contains(t, b.want(http.StatusOK, "GET", file, ""), "a=b&c")
 	visit(t, room.c, 0).signUp("bob").want(http.StatusForbidden, "GET", file, "")
-	stranger.want(http.StatusForbidden, "GET", strings.Replace(path, botUploadPath, botSocketPath, 1), "")
+	stranger.want(http.StatusForbidden, "GET", strings.Replace(path, "/api/files", webapi.SocketPath, 1), "")
 	operateOn(t, room.c, chat.SetBotToken{Name: "echo"})
 	stranger.want(http.StatusForbidden, "POST", path, "a=b&c")
 	b.want(http.StatusForbidden, "GET", file, "")

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"parley/core/session"
 	"parley/realnet/internal/media"
 	"parley/realnet/internal/transfer"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
 
@@ -31,9 +31,6 @@ const (
 
 	// previewWithin is how long a request waits for its turn to decode.
 	previewWithin = 20 * time.Second
-
-	// discardWithin is how long the rest of a refused request is read.
-	discardWithin = 2 * time.Second
 )
 
 // A file that is opened in a tab of its own runs no script, and loads nothing. Browsers wrap a picture in a document with inline
@@ -48,7 +45,7 @@ const (
 // fileHandler answers a request of a device, or returns why it does not.
 type fileHandler func(http.ResponseWriter, *http.Request, transfer.Caller) error
 
-// transferring runs a request without answerWithin: a transfer has deadlines that move with its bytes.
+// transferring runs a request without httpbase.AnswerWithin: a transfer has deadlines that move with its bytes.
 func (h *handler) transferring(next fileHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // if the connection is closed, a write says so
@@ -62,39 +59,13 @@ func (h *handler) transferring(next fileHandler) http.HandlerFunc {
 	}
 }
 
-// beginAnswer gives the browser answerWithin to take what is written next.
-func beginAnswer(w http.ResponseWriter) {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerWithin))
-}
-
 func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	refusal, ok := errors.AsType[*transfer.Refusal](err)
 	if !ok {
 		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
 	}
 	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why}) // strings cannot fail
-	answerEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
-}
-
-// answerEarly answers a request whose body may still be arriving, and then reads that for discardWithin. net/http would close the
-// connection at once. A client that is still sending would get a reset, and with it lose the answer.
-func answerEarly(w http.ResponseWriter, r *http.Request, status int, contentType, text string) {
-	if r.ContentLength != 0 {
-		w.Header().Set("Connection", "close") // else net/http reads the body before it answers
-	}
-	writeWhole(w, status, contentType, text)
-	if c := http.NewResponseController(w); r.ContentLength != 0 && c.Flush() == nil && c.SetReadDeadline(time.Now().Add(discardWithin)) == nil {
-		_, _ = io.Copy(io.Discard, r.Body) // it ends with the body, the connection or the deadline
-	}
-}
-
-// writeWhole writes an answer with its length, so that the client has all of it before the handler returns.
-func writeWhole(w http.ResponseWriter, status int, contentType, text string) {
-	beginAnswer(w)
-	w.Header().Set("Content-Type", contentType)
-	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
-	w.WriteHeader(status)
-	_, _ = io.WriteString(w, text) // or the client has gone
+	httpbase.AnswerEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
 }
 
 func refusalStatus(r *transfer.Refusal) int {
@@ -142,10 +113,10 @@ func (h *handler) checkUpload(w http.ResponseWriter, r *http.Request, who transf
 	if err != nil {
 		return err
 	}
-	if err := h.gateway.MayUpload(r.Context(), connOf(r), who, key, int64(size)); err != nil {
+	if err := h.gateway.MayUpload(r.Context(), httpbase.ConnOf(r), who, key, int64(size)); err != nil {
 		return err
 	}
-	beginAnswer(w)
+	httpbase.BeginAnswer(w)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
@@ -158,12 +129,12 @@ func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Ca
 	if r.ContentLength < 0 {
 		return &transfer.Refusal{Code: codeBadRequest, Why: "an upload needs a Content-Length, and a proxy must pass it on"}
 	}
-	file, err := h.gateway.Upload(r.Context(), connOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
+	file, err := h.gateway.Upload(r.Context(), httpbase.ConnOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
 		Name: r.URL.Query().Get("name"), Body: r.Body, SetDeadline: http.NewResponseController(w).SetReadDeadline})
 	if err != nil {
 		return err
 	}
-	beginAnswer(w)
+	httpbase.BeginAnswer(w)
 	writeJSON(w, http.StatusOK, json.RawMessage(appendFileJSON(nil, wire.EncodeFile(&file))))
 	return nil
 }
@@ -175,7 +146,7 @@ func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Down
 	if !ok {
 		return nil, none
 	}
-	d, err := h.gateway.OpenFile(r.Context(), connOf(r), who, key.ID)
+	d, err := h.gateway.OpenFile(r.Context(), httpbase.ConnOf(r), who, key.ID)
 	if err == nil && d.File.Sum != key.Sum {
 		_ = d.Close() // nothing was read
 		return nil, none
@@ -207,7 +178,7 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 	if strings.Contains(r.Header.Get("Range"), ",") { // no browser asks for several, and each would cost the check of a block
 		r.Header.Del("Range")
 	}
-	beginAnswer(w)
+	httpbase.BeginAnswer(w)
 	d.SetDeadline = http.NewResponseController(w).SetWriteDeadline
 	http.ServeContent(w, r, "", time.Time{}, d)
 	return nil
@@ -227,7 +198,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 		_ = d.Close() // nothing was read
 		describeFile(w.Header(), "", "image/png", etag, true)
 		w.Header().Del("Content-Disposition") // the browser keeps the one that it has, as it does the type
-		beginAnswer(w)
+		httpbase.BeginAnswer(w)
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
@@ -243,12 +214,12 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	case err != nil:
 		return err
 	}
-	held := &heldBytes{conn: connOf(r)} // the download's slot is free again
-	defer held.release()
-	held.add(len(preview))
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)} // the download's slot is free again
+	defer held.Release()
+	held.Add(len(preview))
 	kind := http.DetectContentType(preview)
 	describeFile(w.Header(), "preview."+strings.TrimPrefix(kind, "image/"), kind, etag, true)
-	beginAnswer(w)
+	httpbase.BeginAnswer(w)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(preview))
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/realnet"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
 
@@ -56,7 +57,7 @@ func (c *certificate) config() *tls.Config {
 
 // watch keeps the server's status up to date until ctx ends.
 func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
-	for pause(ctx, time.Second) {
+	for httpbase.Pause(ctx, time.Second) {
 		c.report(g)
 	}
 }

@@ -28,6 +28,14 @@ func (s *Site) origin(r *http.Request) string {
 	return "http://" + strings.TrimSuffix(strings.ToLower(r.Host), ":80")
 }
 
+// baseURL is where the program that has sent a request reaches the cluster.
+func (s *Site) baseURL(r *http.Request) string {
+	if len(s.proxies) > 0 && s.cfg.URL != "" { // a proxy need not pass Host on
+		return s.cfg.URL
+	}
+	return s.origin(r)
+}
+
 // atOwnName says whether a request was sent to this server's name under the domain.
 func (s *Site) atOwnName(r *http.Request) bool { return s.ownName != "" && s.origin(r) == s.ownName }
 

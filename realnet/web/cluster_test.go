@@ -23,6 +23,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/web/internal/webapi"
 )
 
 // knows waits until the server tells a page of all these addresses.
@@ -241,7 +242,7 @@ func TestOwnNamesServeOnlyTheAPI(t *testing.T) {
 			t.Errorf("%s leads to %q", path, got)
 		}
 	}
-	n2.posts(hooksPath+"a", "no JSON", "400 invalid_payload") // a webhook is not redirected
+	n2.posts(webapi.HooksPath+"a", "no JSON", "400 invalid_payload") // a webhook is not redirected
 	for origin, want := range map[string]bool{sharedURL: true, "https://n1.chat.test": false, sharedURL + ":8443": false, sharedURL + ".evil": false, "http://chat.test": false} {
 		if n2.allows(origin) != want {
 			t.Errorf("%s: want allowed %t", origin, want)

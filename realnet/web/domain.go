@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,6 +20,8 @@ import (
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/internal/certs"
+	"parley/realnet/web/internal/httpbase"
+	"parley/realnet/web/internal/webapi"
 	"parley/realnet/wire"
 )
 
@@ -163,7 +166,8 @@ func (h *handler) noteName(r *http.Request) {
 
 func userOf(r *http.Request) certs.User {
 	switch at := r.URL.Path; {
-	case r.Method == http.MethodPost && strings.HasPrefix(at, hooksPath), apiMethods[strings.TrimPrefix(at, "/api/")] != nil:
+	case r.Method == http.MethodPost && strings.HasPrefix(at, webapi.HooksPath),
+		slices.Contains(webapi.MethodNames, strings.TrimPrefix(at, "/api/")):
 		return certs.Program
 	case at == "/api/socket":
 		return certs.Page
@@ -187,7 +191,7 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 			remedy = "Run the server with the package's systemd unit, or allow it the port: sudo setcap cap_net_bind_service=+ep on the program, and start it again"
 		}
 		g.Warn("domain", fmt.Sprintf("it does not serve https://%s: %v. %s", domain, err, remedy))
-		if !pause(ctx, time.Second) {
+		if !httpbase.Pause(ctx, time.Second) {
 			return nil
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"parley/realnet/web/internal/webapi"
 )
 
 // contentPolicy allows nothing from elsewhere but connections to the other servers and their files, and nothing inline but what
@@ -16,7 +18,7 @@ func (h *handler) contentPolicy(r *http.Request) string {
 	if r.URL.Path == "/worker.js" { // it gives a notification its icons as data: URLs
 		return "default-src 'none'; connect-src 'self'; img-src 'self' data:"
 	}
-	if callsMethod(r) { // its JSON loads nothing
+	if webapi.CallsMethod(r) { // its JSON loads nothing
 		return "default-src 'none'; frame-ancestors 'none'"
 	}
 	others := h.otherServers(r)

@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/webapi"
 )
 
 // Five webhooks of one maker stay within send-burst, and do not repeat. With pauses, their posts would take 18 s.
@@ -30,7 +31,7 @@ func TestWebhookBurstToLargeRoomIsTaken(t *testing.T) {
 		room.do(chat.CreateHook{Room: ops, Name: fmt.Sprint("sender", i), Hash: hash})
 		for range 15 {
 			senders.Go(func() {
-				answer, said := v.request("POST", hooksPath+token, `{"text": "`+strings.Repeat("x", 16000)+`"}`)
+				answer, said := v.request("POST", webapi.HooksPath+token, `{"text": "`+strings.Repeat("x", 16000)+`"}`)
 				if answer.StatusCode != http.StatusOK {
 					t.Errorf("webhook %d: %d %s", i, answer.StatusCode, said)
 				}
@@ -51,18 +52,18 @@ func TestPlainTextKeepsHarmlessAtSigns(t *testing.T) {
 	)
 	v := sender(t, room.c, 0)
 	v.posts(room.path, `{"channel": "@outsider", "blocks": `+blocks+`}`, "200 ok") // a webhook stays in its room
-	v.posts(hooksPath+b.token, `{"channel": "ops", "blocks": `+blocks+`}`, "200 ok")
+	v.posts(webapi.HooksPath+b.token, `{"channel": "ops", "blocks": `+blocks+`}`, "200 ok")
 	b.ok("chat.postMessage", "channel", "ops", "blocks", blocks)
 	ts := b.ok("chat.postMessage", "channel", "ops", "text", "draft").get("ts")
 	b.ok("chat.update", "channel", "ops", "ts", ts, "blocks", blocks)
 	room.has("#ops", inRoom, inRoom, inRoom, inRoom)
 
-	v.posts(hooksPath+b.token, `{"channel": "@ada", "blocks": `+blocks+`}`, "200 ok")
+	v.posts(webapi.HooksPath+b.token, `{"channel": "@ada", "blocks": `+blocks+`}`, "200 ok")
 	b.ok("chat.postMessage", "channel", b.ok("users.list").get("members.0.id"), "blocks", blocks)
 	room.has("echo", direct, direct)
 
 	newAPIBot(t, room.c, "third")
-	v.posts(hooksPath+b.token, `{"channel": "third,ada", "blocks": `+blocks+`}`, "200 ok")
+	v.posts(webapi.HooksPath+b.token, `{"channel": "third,ada", "blocks": `+blocks+`}`, "200 ok")
 	room.has("echo,third", inRoom)
 }
 

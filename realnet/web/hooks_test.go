@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/webapi"
 )
 
 // hookedRoom is #ops, with its owner and a webhook.
@@ -40,7 +40,7 @@ func hookRoom(t *testing.T, c *realnettest.Cluster) *hookedRoom {
 	r.owner.Signup(t)
 	r.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 	token, hash := trust.NewToken()
-	r.id, r.path = r.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: hash}).UID, hooksPath+token
+	r.id, r.path = r.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: hash}).UID, webapi.HooksPath+token
 	return r
 }
 
@@ -139,15 +139,15 @@ func TestHookAnswers(t *testing.T) {
 	room, v, hello := hookRoom(t, c), sender(t, c, 0), `{"text": "hello", "channel": "#general", "username": "ada"}`
 	v.posts(room.path, "hello", "400 invalid_payload")
 	v.posts(room.path, `{"text": " "}`, "400 no_text")
-	for _, path := range []string{hooksPath, room.path + "a", room.path + "/a"} {
+	for _, path := range []string{webapi.HooksPath, room.path + "a", room.path + "/a"} {
 		v.posts(path, hello, "404 no_service")
 	}
 	contains(t, v.want(http.StatusMethodNotAllowed, "GET", room.path, ""), "POST")
 	contains(t, v.with("Host", "chat.test").want(http.StatusForbidden, "POST", room.path, hello), "use https")
 	v.with("Idempotency-Key", "1").with("Origin", "https://other.test").posts(room.path, hello, "200 ok")
-	v.with("Idempotency-Key", "2").posts(room.path, `{"text": "`+strings.Repeat("ä", largePayload)+`"}`, "200 ok")
-	v.posts(hooksPath+"unknown", strings.Repeat("no JSON", largePayload), "404 no_service") // it is not even read
-	room.has("#ops", "hello", chat.CutText(strings.Repeat("ä", largePayload), chat.DefaultSettings().MaxBody))
+	v.with("Idempotency-Key", "2").posts(room.path, `{"text": "`+strings.Repeat("ä", webapi.LargePayload)+`"}`, "200 ok")
+	v.posts(webapi.HooksPath+"unknown", strings.Repeat("no JSON", webapi.LargePayload), "404 no_service") // it is not even read
+	room.has("#ops", "hello", chat.CutText(strings.Repeat("ä", webapi.LargePayload), chat.DefaultSettings().MaxBody))
 
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
 	v.posts(room.path, hello, "410 channel_is_archived")
@@ -156,7 +156,7 @@ func TestHookAnswers(t *testing.T) {
 
 	log.Lock()
 	defer log.Unlock()
-	if said := log.text.String(); said == "" || strings.Contains(said, room.path[len(hooksPath):]) {
+	if said := log.text.String(); said == "" || strings.Contains(said, room.path[len(webapi.HooksPath):]) {
 		t.Errorf("the log is empty or has the token: %s", said)
 	}
 }
@@ -171,7 +171,8 @@ func TestBotPostsToChannel(t *testing.T) {
 	check(t, err)
 	posts := func(channel, want string) {
 		t.Helper()
-		v.with("Idempotency-Key", channel).posts(hooksPath+token, fmt.Sprintf(`{"channel": %q, "text": "to %s"}`, channel, channel), want)
+		v.with("Idempotency-Key", channel).posts(webapi.HooksPath+token,
+			fmt.Sprintf(`{"channel": %q, "text": "to %s"}`, channel, channel), want)
 	}
 	posts("#ops", "403 not_in_channel")
 	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "deploy"})
@@ -188,27 +189,12 @@ func TestBotPostsToChannel(t *testing.T) {
 	posts("#OPS", "403 action_prohibited")
 }
 
-// A limit that will pass is a 503 with Retry-After, and names its setting.
-func TestPassingRefusalsAre503(t *testing.T) {
-	for want, answer := range map[string]hookAnswer{
-		"60 E_DAILY_LIMIT: daily-bytes=1MiB": answerOf(replica.Reply{Code: string(chat.DailyLimit), Result: chat.Result{Label: "daily-bytes=1MiB"}}, ""),
-		"60 E_QUEUE_FULL":                    answerOf(replica.Reply{Code: string(chat.QueueFull)}, "ada"),
-		"1 E_UNAVAILABLE":                    undecided(replica.Reply{Code: string(replica.Unavailable)}),
-		"10 E_RATE: this sender is above the setting send-rate": undecided(replica.Reply{Code: string(replica.Rate), AfterMs: 9001}),
-	} {
-		w := httptest.NewRecorder()
-		answer.write(w, nil, true)
-		if got := w.Header().Get("Retry-After") + strings.TrimPrefix(w.Body.String(), "try_again:"); w.Code != http.StatusServiceUnavailable || got != want {
-			t.Errorf("got %d %q, want 503 %q", w.Code, got, want)
-		}
-	}
-}
-
 // A payload that is too large is refused with the limit, also while its sender goes on, and whether or not it says its length.
 func TestHookPayloadTooLarge(t *testing.T) {
 	t.Parallel()
 	v := sender(t, start(t, Config{}, realnettest.Options{NoSearch: true}), 0)
-	for _, begin := range []string{"Content-Length: 1073741824\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n40000000\r\n" + strings.Repeat("a", maxPayload+1<<16)} {
+	for _, begin := range []string{"Content-Length: 1073741824\r\n\r\n",
+		"Transfer-Encoding: chunked\r\n\r\n40000000\r\n" + strings.Repeat("a", webapi.MaxPayload+1<<16)} {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(v.url, "http://"))
 		check(t, err)
 		began := time.Now()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/realnet"
+	"parley/realnet/web/internal/httpbase"
 )
 
 // The ports of ListenLoopback lie below those that systems hand out, and those that tests choose.
@@ -63,19 +64,9 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 			return l
 		}
 		g.Warn("page", fmt.Sprintf("the page is not served until its address is free; --web chooses another (%v)", err))
-		if !pause(ctx, time.Second) {
+		if !httpbase.Pause(ctx, time.Second) {
 			return nil
 		}
-	}
-}
-
-// pause waits so long; false: ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"parley/realnet/internal/words"
+	"parley/realnet/web/internal/httpbase"
 )
 
 // maxMatching is the most bytes of a request for matches: a page of 20 hits of the longest kind.
@@ -20,8 +21,8 @@ func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}
-	held := &heldBytes{conn: connOf(r)}
-	defer held.release()
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
+	defer held.Release()
 	request, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxMatching), held))
 	var answer []byte
 	if err == nil {
@@ -31,7 +32,7 @@ func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
 		return
 	}
-	held.add(len(answer))
+	held.Add(len(answer))
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(answer) // or the browser has gone
 }

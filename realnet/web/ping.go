@@ -5,15 +5,14 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"parley/realnet/web/internal/httpbase"
 )
 
 // An open feed renews its device's lease, so a socket must end when its browser is gone. TCP takes a quarter of an hour to notice,
 // and behind a proxy it never does. A browser answers the pings of RFC 6455 without the page's scripts, so hidden and throttled
 // tabs and pages of any version answer. A page that has just sent a frame needs no ping.
 const (
-	pingEvery  = 5 * time.Second
-	pongWithin = 10 * time.Second
-
 	// A ping costs two deliveries. With so many sockets a server waits longer, and most pages acknowledge something meanwhile.
 	crowd          = 500
 	crowdPingEvery = 15 * time.Second
@@ -53,7 +52,7 @@ func (m *moment) postpone(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	m.at = now.Add(min(max(m.at.Sub(now), 0)+d, pingEvery+mostBacklog))
+	m.at = now.Add(min(max(m.at.Sub(now), 0)+d, httpbase.PingEvery+mostBacklog))
 }
 
 func (m *moment) get() time.Time {
@@ -66,7 +65,7 @@ func (m *moment) get() time.Time {
 func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 	for {
 		left := time.Until(m.get().Add(quiet))
-		if left <= 0 || !pause(ctx, left) {
+		if left <= 0 || !httpbase.Pause(ctx, left) {
 			return ctx.Err() == nil
 		}
 	}
@@ -76,7 +75,7 @@ func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64) error {
 	for t.heard.set(); t.heard.awaitQuiet(ctx, pingInterval(sockets())); t.heard.set() {
 		backlog := min(max(time.Until(t.arrived.get()), 0), mostBacklog)
-		if !answered(ctx, ping, pongWithin+backlog) {
+		if !httpbase.PingAnswered(ctx, ping, httpbase.PongWithin+backlog) {
 			return errNoPong
 		}
 	}
@@ -87,17 +86,5 @@ func pingInterval(sockets int64) time.Duration {
 	if sockets > crowd {
 		return crowdPingEvery
 	}
-	return pingEvery
-}
-
-// answered repeats a ping that fails early: the library gives up on one that waits 5 s for a long frame to leave.
-func answered(ctx context.Context, ping func(context.Context) error, within time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	for ping(ctx) != nil {
-		if !pause(ctx, 100*time.Millisecond) {
-			return false
-		}
-	}
-	return true
+	return httpbase.PingEvery
 }

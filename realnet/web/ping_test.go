@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parley/realnet/web/internal/httpbase"
 )
 
 // A socket ends 15 s after its last pong or frame, or later by the time that its backlog may take. The clock is virtual.
@@ -38,10 +40,10 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 			begin := time.Now()
 			err := pingUntilSilent(ctx, func(ctx context.Context) error {
 				if c.blocked--; c.blocked >= 0 {
-					pause(ctx, 5*time.Second)
+					httpbase.Pause(ctx, 5*time.Second)
 					return errors.New("failed to acquire lock")
 				}
-				pause(ctx, c.pong)
+				httpbase.Pause(ctx, c.pong)
 				return ctx.Err()
 			}, &passed, func() int64 { return c.others })
 			if took := time.Since(begin); took != c.want || c.want != stays && err != errNoPong {

@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"parley/core/chat"
+	"parley/realnet/web/internal/httpbase"
 )
 
 const maxLogout = 16 << 10 // bytes of a request
@@ -13,8 +14,8 @@ const maxLogout = 16 << 10 // bytes of a request
 // providerLogout is the endpoint of OpenID Connect Back-Channel Logout. The token's signature is the only credential, so no
 // cookie and no origin counts.
 func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
-	held := &heldBytes{conn: connOf(r)}
-	defer held.release()
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
+	defer held.Release()
 	body, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxLogout), held))
 	form, _ := url.ParseQuery(string(body))
 	w.Header().Set("Cache-Control", "no-store")
@@ -22,7 +23,7 @@ func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, object{"error": "invalid_request", "error_description": "want a form of at most 16 KiB with logout_token"})
 		return
 	}
-	switch code := h.gateway.EndProviderSession(r.Context(), connOf(r), form.Get("logout_token")); code {
+	switch code := h.gateway.EndProviderSession(r.Context(), httpbase.ConnOf(r), form.Get("logout_token")); code {
 	case chat.OK:
 		w.WriteHeader(http.StatusOK)
 	case chat.ProviderAway:

@@ -15,6 +15,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
 
@@ -25,9 +26,8 @@ func (d *device) id() []byte     { return d[:wire.IDLen] }
 func (d *device) secret() []byte { return d[wire.IDLen:] }
 
 const (
-	cookieLife   = 90 * 24 * time.Hour // as long as an idle device lasts; each visit renews it
-	maxSignIn    = 32 << 10            // bytes of a request
-	decideWithin = 30 * time.Second
+	cookieLife = 90 * 24 * time.Hour // as long as an idle device lasts; each visit renews it
+	maxSignIn  = 32 << 10            // bytes of a request
 )
 
 // cookieName names the cluster, as all ports of a host share their cookies. A restored cluster keeps the name, and so its browsers.
@@ -170,11 +170,11 @@ func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{})
 }
 
-// decide repeats a call while the cluster cannot answer it, for up to decideWithin. Then its outcome is unknown.
+// decide repeats a call while the cluster cannot answer it, for up to httpbase.DecideWithin. Then its outcome is unknown.
 func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
-	ctx, cancel := context.WithTimeout(r.Context(), decideWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
 	defer cancel()
-	s := h.gateway.Open(ctx, connOf(r), h.clientAddr(r))
+	s := h.gateway.Open(ctx, httpbase.ConnOf(r), h.clientAddr(r))
 	defer s.Close()
 	unknown := &wire.Reply{Code: string(replica.Unavailable)}
 	for {
@@ -193,7 +193,7 @@ func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
 			return replies[0]
 		}
 		unknown.Code, unknown.Why = replies[0].GetCode(), replies[0].GetWhy()
-		pause(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
+		httpbase.Pause(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/onetime"
 	"parley/realnet/internal/pages"
+	"parley/realnet/web/internal/httpbase"
 )
 
 const maxStepRequest = 1 << 10 // bytes
@@ -56,9 +57,9 @@ func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")))
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), requestWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
 	defer cancel()
-	challenge, err := h.gateway.PasskeyChallenge(ctx, connOf(r), origin, host)
+	challenge, err := h.gateway.PasskeyChallenge(ctx, httpbase.ConnOf(r), origin, host)
 	if err != nil {
 		writeJSON(w, http.StatusServiceUnavailable, object{"code": replica.Unavailable})
 		return

@@ -17,6 +17,7 @@ import (
 
 	"parley/core/session"
 	"parley/realnet"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
 
@@ -51,9 +52,10 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
 		return
 	}
+	conn := httpbase.ConnOf(r)
 	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
-		InsecureSkipVerify: true,                                                                   // ownPageOnly has checked the origin
-		OnPingReceived:     func(context.Context, []byte) bool { return connOf(r).Flush() == nil }, // pongs must not pile up
+		InsecureSkipVerify: true,                                                              // ownPageOnly has checked the origin
+		OnPingReceived:     func(context.Context, []byte) bool { return conn.Flush() == nil }, // pongs must not pile up
 	})
 	if err != nil {
 		return // Accept has answered
@@ -62,12 +64,13 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	defer h.sockets.Add(-1)
 	ws.SetReadLimit(maxFrame)
 	ctx, end := context.WithCancelCause(r.Context())
-	p := &relay{ws: ws, conn: connOf(r), stream: streamOf(r), session: h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), device: d}
+	p := &relay{ws: ws, conn: conn, stream: httpbase.StreamOf(r),
+		session: h.gateway.Open(ctx, conn, h.clientAddr(r)), device: d}
 	defer p.session.Close()
 	p.traffic.wrote.set()
 	// Reads and writes end with the connection: at once if the server stops, else after the frame that says why.
 	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
-	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(requestWithin)) })
+	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(httpbase.RequestWithin)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
 	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load)) })
@@ -143,8 +146,8 @@ func (p *relay) read() error {
 	if err != nil {
 		return err
 	}
-	held := &heldBytes{conn: p.conn}
-	defer held.release()
+	held := &httpbase.HeldBytes{Conn: p.conn}
+	defer held.Release()
 	b := frameBuffers.Get().(*bytes.Buffer)
 	if _, err := b.ReadFrom(io.TeeReader(r, held)); err != nil {
 		return err

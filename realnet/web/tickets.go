@@ -2,8 +2,6 @@ package web
 
 import (
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"parley/core/session"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
 
@@ -63,18 +62,9 @@ func (t *ticketKeys) redeem(ticket []byte) *device {
 	return nil
 }
 
-func sealer(key []byte) cipher.AEAD {
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil
-	}
-	aead, _ := cipher.NewGCMWithRandomNonce(block) // never fails for AES
-	return aead
-}
-
 // seal encrypts a device; nil: there is no key.
 func seal(key []byte, d *device) []byte {
-	if aead := sealer(key); aead != nil {
+	if aead := httpbase.Sealer(key); aead != nil {
 		return aead.Seal(nil, nil, d[:], nil)
 	}
 	return nil
@@ -82,7 +72,7 @@ func seal(key []byte, d *device) []byte {
 
 // unseal gives nil unless sealed was made with the key.
 func unseal(key, sealed []byte) *device {
-	if aead := sealer(key); aead != nil {
+	if aead := httpbase.Sealer(key); aead != nil {
 		if b, err := aead.Open(nil, nil, sealed, nil); err == nil && len(b) == len(device{}) {
 			return (*device)(b)
 		}
@@ -100,7 +90,7 @@ func (h *handler) tellPeers() {
 }
 
 func (h *handler) rotateTicketKeys(ctx context.Context) {
-	for h.shared() != "" && pause(ctx, ticketKeyLife) {
+	for h.shared() != "" && httpbase.Pause(ctx, ticketKeyLife) {
 		h.tellPeers()
 	}
 }

@@ -18,13 +18,15 @@ import (
 	"parley/internal/openid"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/web/internal/webapi"
 	"parley/realnet/wire"
 )
 
 // routeHandlers has each handler that a route names, with a request for it. FILE is a file of the account, and SECRET a credential.
 // Those without a request act for no account.
 var routeHandlers = map[string]string{
-	"serveFile": "", "manifest": "", "ready": "", "preflight": "", "explainHook": "", "forgetDevice": "", "func": "", // the list of servers
+	"serveFile": "", "manifest": "", "ready": "", "preflight": "", "webapi.ExplainHook": "",
+	"forgetDevice": "", "func": "", // the list of servers
 	"providerAddress": "", "providerLogout": "", "passkeyChallenge": "", "authenticatorSeed": "",
 	"session": "", "redeemTicket": "", "socket": "", // these answer everybody, so the test looks at what they give
 
@@ -37,9 +39,10 @@ var routeHandlers = map[string]string{
 	"download":     "GET /api/files/FILE",
 	"preview":      "GET /api/files/FILE/preview",
 	"cluster":      "GET /api/cluster",
-	"hook":         "POST " + hooksPath + "SECRET",
-	"a.socket":     "GET " + botSocketPath,
-	"a.download":   "GET " + botFilesPath + "FILE",
+
+	"bots.ServeHook":     "POST " + webapi.HooksPath + "SECRET",
+	"bots.ServeSocket":   "GET " + webapi.SocketPath,
+	"bots.ServeDownload": "GET " + webapi.FilesPath + "FILE",
 }
 
 // A new route, or a new rpc for clients, needs a place in TestNoRouteOutlastsARemoval.
@@ -132,7 +135,7 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 
 func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 	requests := maps.Clone(routeHandlers)
-	for method := range apiMethods {
+	for _, method := range webapi.MethodNames {
 		requests[method] = "GET /api/" + method
 	}
 	refusal := regexp.MustCompile(`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|E_NO_SUCH_HOOK|this URL is not valid`)
@@ -141,7 +144,8 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 			continue
 		}
 		method, path, _ := strings.Cut(strings.NewReplacer("FILE", file.Key, "SECRET", secret).Replace(request), " ")
-		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`, "hook": `{"text":"hi"}`, "upload": "x"}[name]
+		body := map[string]string{"signIn": `{"login":{"name":"ada"},"password":"` + secret + `"}`,
+			"bots.ServeHook": `{"text":"hi"}`, "upload": "x"}[name]
 		if answer, said := v.request(method, path+"?key=1&size=1&name=x&ticket="+secret+"&device="+device, body); !refusal.MatchString(said) {
 			v.t.Errorf("%s: status %d: %.200s", request, answer.StatusCode, said)
 		}

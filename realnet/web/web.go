@@ -2,6 +2,8 @@
 // the frames of realnet/wire as JSON, to a session of the server in this process. docs/using/web.md is the manual.
 //
 // The package decides nothing about commands. It adds the device's secret from a cookie; page/net/outbox.js numbers and repeats them.
+//
+// Webhooks and the Web API have their routes here, and their code in internal/webapi.
 package web
 
 import (
@@ -26,6 +28,8 @@ import (
 	"parley/internal/openid"
 	"parley/realnet"
 	"parley/realnet/internal/pages"
+	"parley/realnet/web/internal/httpbase"
+	"parley/realnet/web/internal/webapi"
 )
 
 // Config says where and how the page is served. The zero value serves plain HTTP on a free port on loopback.
@@ -146,12 +150,9 @@ func hasPort(address string) bool {
 	return err == nil
 }
 
-// Uploads and downloads replace the first two with deadlines of their own: see attachments.go.
 const (
-	requestWithin = 10 * time.Second // until a request has arrived whole
-	answerWithin  = 3 * decideWithin
-	idleWithin    = 30 * time.Second
-	maxHeaders    = 32 << 10
+	idleWithin = 30 * time.Second
+	maxHeaders = 32 << 10
 )
 
 // Serve is for realnet.ServerConfig.Web. It returns when ctx has ended and all its requests have.
@@ -187,9 +188,10 @@ func (h *handler) serve(ctx context.Context, l net.Listener) {
 
 func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.Handler) {
 	server := &http.Server{
-		Handler: h, ReadTimeout: requestWithin, WriteTimeout: answerWithin, IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
+		Handler: h, ReadTimeout: httpbase.RequestWithin, WriteTimeout: httpbase.AnswerWithin,
+		IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
 		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug), // anybody can cause these
-		BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: withConn,
+		BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: httpbase.WithConn,
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 	if err := server.Serve(l); ctx.Err() == nil {
@@ -210,12 +212,11 @@ type handler struct {
 	address   string // at which browsers reach this server alone; empty: there is none
 	cookieKey []byte // seals the cookie of Site.ownName
 	tickets   ticketKeys
-	bots      *botAPI
+	bots      *webapi.API
 
 	// Each has room for one, so that this work takes one processor at most, and the memory of one request.
-	matching   chan struct{} // for the matches of a search
-	converting chan struct{} // for large payloads of webhooks
-	drawing    chan struct{} // for QR codes
+	matching chan struct{} // for the matches of a search
+	drawing  chan struct{} // for QR codes
 
 	companySignIns signInSpacing
 }
@@ -225,7 +226,16 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
-	h.page, h.matching, h.converting, h.drawing = page, make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	h.page, h.matching, h.drawing = page, make(chan struct{}, 1), make(chan struct{}, 1)
+	h.bots = webapi.New(webapi.Config{
+		Gateway:        g,
+		PageURL:        s.cfg.URL,
+		BaseURL:        s.baseURL,
+		ClientAddr:     s.clientAddr,
+		Decide:         h.decide,
+		Download:       h.download,
+		RefuseTransfer: refuse,
+	})
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+manifestPath, h.manifest)
 	h.routes.HandleFunc("GET "+readyPath, h.ready)
@@ -246,10 +256,11 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET /api/files/{key}", h.notForOtherPages(h.transferring(h.download)))
 	h.routes.HandleFunc("GET /api/files/{key}/preview", h.notForOtherPages(h.transferring(h.preview)))
 	h.routes.HandleFunc("GET /api/cluster", h.cluster)
-	h.routes.HandleFunc("POST "+hooksPath+"{token...}", h.hook)
-	h.routes.HandleFunc("GET "+hooksPath, explainHook)
+	h.routes.HandleFunc("POST "+webapi.HooksPath+"{token...}", h.bots.ServeHook)
+	h.routes.HandleFunc("GET "+webapi.HooksPath, webapi.ExplainHook)
+	h.routes.HandleFunc("GET "+webapi.SocketPath, h.bots.ServeSocket)
+	h.routes.HandleFunc("GET "+webapi.FilesPath+"{key}", h.bots.ServeDownload)
 	h.routes.HandleFunc("POST "+openid.LogoutPath, h.providerLogout)
-	h.bots = newBotAPI(h)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, g.Keys().Invitation(nil))
 	})
@@ -268,14 +279,15 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch err := h.checkTransport(r); {
 	case r.URL.Path == readyPath: // it tells nothing secret, and health checks send no X-Forwarded-Proto
 		h.routes.ServeHTTP(w, r)
-	case err == nil && strings.HasPrefix(r.URL.Path, hooksPath): // under every name, because few senders follow a redirect
+	case err == nil && strings.HasPrefix(r.URL.Path, webapi.HooksPath):
+		// Under every name, because few senders follow a redirect.
 		h.routes.ServeHTTP(w, r)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)
-	case callsMethod(r):
-		h.bots.serveMethod(w, r)
-	case uploadsWithTicket(r):
-		h.bots.upload(w, r)
+	case webapi.CallsMethod(r):
+		h.bots.ServeMethod(w, r)
+	case webapi.UploadsWithTicket(r):
+		h.bots.ServeUpload(w, r)
 	case h.atOwnName(r) && !isAPI(r): // a page here would have an outbox of its own
 		http.Redirect(w, r, h.cfg.URL+r.URL.EscapedPath(), http.StatusTemporaryRedirect)
 	default:
@@ -306,41 +318,4 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(v) // or the browser has gone
-}
-
-// heldBytes counts a frame, a request or an answer against the server's buffers. Above that limit the server closes connections.
-// Whatever a client can make large, and keep in memory by being slow, must be counted.
-type heldBytes struct {
-	conn  *realnet.GatewayConn
-	count int
-}
-
-func (h *heldBytes) add(bytes int) {
-	h.count += bytes
-	h.conn.Hold(bytes)
-}
-
-// Write is for io.TeeReader. It keeps nothing.
-func (h *heldBytes) Write(b []byte) (int, error) {
-	h.add(len(b))
-	return len(b), nil
-}
-
-func (h *heldBytes) release() { h.conn.Hold(-h.count) }
-
-type connKey struct{}
-
-func withConn(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, c)
-}
-
-// streamOf is the connection of a request, with its TLS if it has that.
-func streamOf(r *http.Request) net.Conn { return r.Context().Value(connKey{}).(net.Conn) }
-
-func connOf(r *http.Request) *realnet.GatewayConn {
-	c := streamOf(r)
-	if encrypted, ok := c.(*tls.Conn); ok {
-		c = encrypted.NetConn()
-	}
-	return c.(*realnet.GatewayConn)
 }

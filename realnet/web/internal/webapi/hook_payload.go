@@ -1,4 +1,4 @@
-package web
+package webapi
 
 // What senders post to a webhook. The body decides how it is read, because the content type is often wrong: curl -d calls JSON a form.
 

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 // Incoming webhooks, as Slack and Mattermost take them. The token in the path is the only credential, so no cookie and no origin
 // counts, and the path must reach no log and no answer. docs/programming/webhooks.md is the manual.
@@ -20,14 +20,17 @@ import (
 	"parley/core/replica"
 	"parley/realnet/slack"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/httpbase"
 )
 
 const (
-	hooksPath = "/hooks/"
+	// HooksPath is where webhooks take posts. The token follows.
+	HooksPath = "/hooks/"
 
-	maxPayload = 2 << 20
-	// largePayload is the size above which payloads are converted one at a time: decoded JSON takes many times its bytes.
-	largePayload = 64 << 10
+	// MaxPayload is how many bytes the body of a post or a call may have.
+	MaxPayload = 2 << 20
+	// LargePayload is the size above which payloads are converted one at a time: decoded JSON takes many times its bytes.
+	LargePayload = 64 << 10
 
 	// postWithin is how long a post waits for a leader, or for its turn under send-rate. The server repeats it with one key, so it
 	// is stored once. A sender's own repeat may have no key. Many senders give up after ten seconds.
@@ -45,7 +48,7 @@ var (
 	noService      = hookAnswer{status: http.StatusNotFound, text: "no_service"}
 	noText         = hookAnswer{status: http.StatusBadRequest, text: "no_text"}
 	invalidPayload = hookAnswer{status: http.StatusBadRequest, text: "invalid_payload"}
-	tooLarge       = hookAnswer{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("payload_too_large: at most %d MiB", maxPayload>>20)}
+	tooLarge       = hookAnswer{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("payload_too_large: at most %d MiB", MaxPayload>>20)}
 )
 
 // tryAgain is never 429, because Alertmanager drops an alert after that.
@@ -58,44 +61,44 @@ func (a hookAnswer) write(w http.ResponseWriter, r *http.Request, bodyRead bool)
 		w.Header().Set("Retry-After", strconv.Itoa(int((a.after+time.Second-1)/time.Second)))
 	}
 	if bodyRead {
-		writeWhole(w, a.status, plainText, a.text)
+		httpbase.WriteWhole(w, a.status, httpbase.PlainText, a.text)
 	} else {
-		answerEarly(w, r, a.status, plainText, a.text)
+		httpbase.AnswerEarly(w, r, a.status, httpbase.PlainText, a.text)
 	}
 }
 
-const plainText = "text/plain; charset=utf-8"
-
-// explainHook answers somebody who has opened a webhook's URL in a browser. It does not tell whether the webhook exists.
-func explainHook(w http.ResponseWriter, _ *http.Request) {
+// ExplainHook answers somebody who has opened a webhook's URL in a browser. It does not tell whether the webhook exists.
+func ExplainHook(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Allow", http.MethodPost)
-	writeWhole(w, http.StatusMethodNotAllowed, plainText, `A webhook takes POST. Try: curl -d '{"text": "Hello"}' URL`+"\n")
+	httpbase.WriteWhole(w, http.StatusMethodNotAllowed, httpbase.PlainText,
+		`A webhook takes POST. Try: curl -d '{"text": "Hello"}' URL`+"\n")
 }
 
-func (h *handler) hook(w http.ResponseWriter, r *http.Request) {
-	held := &heldBytes{conn: connOf(r)}
-	defer held.release()
+// ServeHook takes a post for the webhook or bot whose token is the path value "token".
+func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
+	defer held.Release()
 	switch data, fits, err := readBoundedBody(r, held); {
 	case !fits:
 		tooLarge.write(w, r, false)
 	case err != nil:
-		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", requestWithin), 0).write(w, r, false)
+		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin), 0).write(w, r, false)
 	default:
-		h.post(r, data).write(w, r, true)
+		a.post(r, data).write(w, r, true)
 	}
 }
 
-// readBoundedBody reads the request of a webhook or a bot, if that fits into maxPayload.
-func readBoundedBody(r *http.Request, held *heldBytes) (body []byte, fits bool, err error) {
-	if r.ContentLength > maxPayload {
+// readBoundedBody reads the request of a webhook or a bot, if that fits into MaxPayload.
+func readBoundedBody(r *http.Request, held *httpbase.HeldBytes) (body []byte, fits bool, err error) {
+	if r.ContentLength > MaxPayload {
 		return nil, false, nil
 	}
-	body, err = io.ReadAll(io.TeeReader(io.LimitReader(r.Body, maxPayload+1), held))
-	return body, len(body) <= maxPayload, err
+	body, err = io.ReadAll(io.TeeReader(io.LimitReader(r.Body, MaxPayload+1), held))
+	return body, len(body) <= MaxPayload, err
 }
 
 // post returns when the message is committed or refused, or after postWithin.
-func (h *handler) post(r *http.Request, body []byte) hookAnswer {
+func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	token := strings.TrimSuffix(r.PathValue("token"), "/")
 	if token == "" || strings.Contains(token, "/") {
 		return noService
@@ -104,27 +107,27 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 	defer cancel()
 	send := func(q replica.Post) hookAnswer {
 		q.Hash = trust.TokenHash(token)
-		reply, err := h.gateway.Post(ctx, connOf(r), h.clientAddr(r), q)
+		reply, err := a.cfg.Gateway.Post(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r), q)
 		if err != nil {
 			return undecided(reply)
 		}
 		return answerOf(reply, q.To)
 	}
-	if len(body) > largePayload { // a stranger must not take the turn of those who have a token
+	if len(body) > LargePayload { // a stranger must not take the turn of those who have a token
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
 	}
 	ids := slackIDs{wanted: map[string]bool{}}
-	to, text, err := h.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
+	to, text, err := a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
 	if err == nil && len(ids.wanted) > 0 {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if ids.known, err = h.gateway.ImportedNames(ctx, ids.wanted); err != nil {
+		if ids.known, err = a.cfg.Gateway.ImportedNames(ctx, ids.wanted); err != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
-		to, text, err = h.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
+		to, text, err = a.convert(ctx, r.Header.Get("Content-Type"), body, ids.names())
 	}
 	switch {
 	case errors.Is(err, errInvalidPayload):
@@ -139,7 +142,7 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if post.Body, err = h.gateway.Disarm(ctx, post, text.literals); err != nil {
+		if post.Body, err = a.cfg.Gateway.Disarm(ctx, post, text.literals); err != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
 	}
@@ -167,11 +170,11 @@ func (ids *slackIDs) names() slack.Names {
 	return slack.Names{User: func(id string) string { return find(id, false) }, Channel: func(id string) string { return find(id, true) }}
 }
 
-func (h *handler) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to string, text convertedText, err error) {
-	if len(body) > largePayload {
+func (a *API) convert(ctx context.Context, contentType string, body []byte, names slack.Names) (to string, text convertedText, err error) {
+	if len(body) > LargePayload {
 		select {
-		case h.converting <- struct{}{}:
-			defer func() { <-h.converting }()
+		case a.converting <- struct{}{}:
+			defer func() { <-a.converting }()
 		case <-ctx.Done():
 			return "", text, ctx.Err()
 		}

@@ -1,12 +1,17 @@
-package web
-
-// The core of Slack's Web API, for bots: docs/programming/api.md is the manual. The token is the only credential, so no cookie and no
-// origin counts. A call has no device: it reads with the token, and its command travels in a chat.Post, whose key makes it take effect once.
+// Package webapi serves programs that were written for Slack: the core of its Web API, Socket Mode, and incoming
+// webhooks. The manuals are docs/programming/api.md and webhooks.md. Package web has the routes that lead here, and
+// the tests that need a running server.
 //
-//	api_arguments.go  reading a request           api_chat.go       methods that write
-//	api_errors.go     refusals in Slack's words   api_history.go    messages, and their ts
-//	api_names.go      ids and names               api_directory.go  conversations and people
-//	api_tickets.go    credentials in URLs         api_files.go, api_socket.go
+// The token is the only credential, so no cookie and no origin counts. A call has no device: it reads with the token,
+// and its command travels in a chat.Post, whose key makes it take effect once.
+//
+//	api.go        the methods, and one call   chat.go          methods that write
+//	arguments.go  reading a request           history.go       messages, and their ts
+//	errors.go     refusals in Slack's words   directory.go     conversations and people
+//	names.go      ids and names               files.go         uploads and downloads
+//	tickets.go    credentials in URLs         socket.go        Socket Mode
+//	hooks.go      incoming webhooks           hook_payload.go  what their senders post
+package webapi
 
 import (
 	"cmp"
@@ -15,15 +20,66 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/slackid"
+	"parley/realnet"
+	"parley/realnet/internal/transfer"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/httpbase"
+	"parley/realnet/wire"
 )
+
+// Config is what the Web API needs from the site that serves it. Only PageURL may be left out.
+type Config struct {
+	Gateway *realnet.Gateway
+	PageURL string // under which people open the page; empty: the same as BaseURL
+
+	// BaseURL returns where the sender of a request reaches the cluster.
+	BaseURL func(*http.Request) string
+	// ClientAddr returns the address for which a request counts, also behind a proxy.
+	ClientAddr func(*http.Request) netip.Addr
+	// Decide repeats a device's call until the cluster answers it, or its time is up.
+	Decide func(*http.Request, *wire.Call) *wire.Reply
+	// Download answers with the file that the path value "key" names, or returns why it does not.
+	Download func(http.ResponseWriter, *http.Request, transfer.Caller) error
+	// RefuseTransfer answers an upload or a download that has failed.
+	RefuseTransfer func(http.ResponseWriter, *http.Request, error)
+}
+
+// API is what all calls and webhooks at one server share. Its requests must have passed httpbase.WithConn.
+type API struct {
+	cfg Config
+	// ids are those of the cluster before any restore, so that configurations stay valid. Exports have those of
+	// the present one.
+	ids, exportIDs slackid.Cluster
+	// Large requests are parsed one at a time. Those without a token in their header have their own queue, so
+	// strangers delay no bot that sends one.
+	parsing, parsingUnchecked chan struct{}
+	// converting has room for one large payload, so that this work takes one processor, and the memory of one request.
+	converting chan struct{}
+}
+
+// New returns the API of a running server.
+func New(cfg Config) *API {
+	hello := cfg.Gateway.Hello()
+	cluster := hex.EncodeToString(hello.GetCluster())
+	return &API{
+		cfg:              cfg,
+		ids:              slackid.Of(cmp.Or(hex.EncodeToString(hello.GetOrigin()), cluster)),
+		exportIDs:        slackid.Of(cluster),
+		parsing:          make(chan struct{}, 1),
+		parsingUnchecked: make(chan struct{}, 1),
+		converting:       make(chan struct{}, 1),
+	}
+}
 
 var apiMethods = map[string]func(*apiCall) (object, error){
 	"auth.test":                    (*apiCall).authTest,
@@ -47,37 +103,23 @@ var apiMethods = map[string]func(*apiCall) (object, error){
 	"files.completeUploadExternal": (*apiCall).completeUpload,
 }
 
-// botAPI is what all calls at one server share.
-type botAPI struct {
-	h *handler
-	// ids are those of the cluster before any restore, so that configurations stay valid. Exports have those of the present one.
-	ids, exportIDs slackid.Cluster
-	// Large requests are parsed one at a time. Those without a token in their header have their own queue, so strangers delay no bot that sends one.
-	parsing, parsingUnchecked chan struct{}
-}
+// MethodNames lists the methods of the Web API.
+var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 
-func newBotAPI(h *handler) *botAPI {
-	hello := h.gateway.Hello()
-	cluster := hex.EncodeToString(hello.GetCluster())
-	a := &botAPI{h, slackid.Of(cmp.Or(hex.EncodeToString(hello.GetOrigin()), cluster)), slackid.Of(cluster),
-		make(chan struct{}, 1), make(chan struct{}, 1)}
-	h.routes.HandleFunc("GET "+botSocketPath, a.socket)
-	h.routes.HandleFunc("GET "+botFilesPath+"{key}", a.download)
-	return a
-}
+type object = map[string]any
 
-// callsMethod says whether a request is for the Web API. No route of the page has a dot there.
-func callsMethod(r *http.Request) bool {
+// CallsMethod says whether a request is for the Web API. No route of the page has a dot there.
+func CallsMethod(r *http.Request) bool {
 	name, ok := strings.CutPrefix(r.URL.Path, "/api/")
 	return ok && strings.Contains(name, ".") && !strings.Contains(name, "/") && (r.Method == http.MethodGet || r.Method == http.MethodPost)
 }
 
 // apiCall is one request of a bot.
 type apiCall struct {
-	*botAPI
+	*API
 	r      *http.Request
 	ctx    context.Context
-	held   heldBytes
+	held   httpbase.HeldBytes
 	method string
 	args   apiArguments
 	token  string
@@ -91,47 +133,49 @@ type apiCall struct {
 }
 
 // newCall begins a call, which waits for the cluster as long as a webhook does.
-func (a *botAPI) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end func()) {
+func (a *API) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end func()) {
 	ctx, cancel := context.WithTimeout(r.Context(), postWithin)
-	c = &apiCall{botAPI: a, r: r, ctx: ctx, held: heldBytes{conn: connOf(r)}, hash: hash}
-	return c, func() { cancel(); c.held.release() }
+	c = &apiCall{API: a, r: r, ctx: ctx, held: httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}, hash: hash}
+	return c, func() { cancel(); c.held.Release() }
 }
 
-func (a *botAPI) serveMethod(w http.ResponseWriter, r *http.Request) {
-	held := &heldBytes{conn: connOf(r)}
-	defer held.release()
+// ServeMethod answers a request for which CallsMethod is true.
+func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
+	defer held.Release()
 	method := strings.TrimPrefix(r.URL.Path, "/api/")
 	body, err := readCall(r, method, held)
 	if err != nil {
 		status, text := encodeAnswer(w.Header(), nil, err)
-		answerEarly(w, r, status, "application/json", text)
+		httpbase.AnswerEarly(w, r, status, "application/json", text)
 		return
 	}
 	c, end := a.newCall(r, chat.InviteHash{})
 	defer end()
 	answer, err := c.run(method, body)
 	status, text := encodeAnswer(w.Header(), answer, err)
-	held.add(len(text))
-	writeWhole(w, status, "application/json", text)
+	held.Add(len(text))
+	httpbase.WriteWhole(w, status, "application/json", text)
 }
 
-func readCall(r *http.Request, method string, held *heldBytes) (body []byte, err error) {
+func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []byte, err error) {
 	if apiMethods[method] == nil {
 		return nil, refusedAs("unknown_method", "Parley has only the core of Slack's Web API")
 	}
 	body, fits, err := readBoundedBody(r, held)
 	switch {
 	case !fits:
-		return nil, refusedAs("msg_too_long", fmt.Sprintf("a request has at most %d MiB", maxPayload>>20))
+		return nil, refusedAs("msg_too_long", fmt.Sprintf("a request has at most %d MiB", MaxPayload>>20))
 	case err != nil:
-		return nil, refusedAs("request_timeout", fmt.Sprintf("the request has not arrived whole within %v", requestWithin))
+		return nil, refusedAs("request_timeout",
+			fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin))
 	}
 	return body, nil
 }
 
 func (c *apiCall) run(method string, body []byte) (object, error) {
 	turns := c.parsingUnchecked
-	if token := botToken(c.r, ""); token != "" && len(body) > largePayload {
+	if token := botToken(c.r, ""); token != "" && len(body) > LargePayload {
 		c.hash, turns = trust.TokenHash(token), c.parsing
 		if err := c.look(func(botView) {}); err != nil {
 			return nil, err
@@ -158,7 +202,7 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 
 // inTurn does work on so many bytes. If they are many, it first waits for room in turns.
 func (c *apiCall) inTurn(turns chan struct{}, bytes int, work func() error) error {
-	if bytes > largePayload {
+	if bytes > LargePayload {
 		select {
 		case turns <- struct{}{}:
 			defer func() { <-turns }()
@@ -197,31 +241,23 @@ func (c *apiCall) catchUp() error {
 func (c *apiCall) look(read func(botView)) error { return c.lookAt(false, read) }
 
 func (c *apiCall) lookAt(current bool, read func(botView)) error {
-	code := c.h.gateway.LookAsBot(c.ctx, connOf(c.r), c.hash, current, func(m *replica.Machine, bot chat.UID) {
+	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.hash, current, func(m *replica.Machine, bot chat.UID) {
 		c.bot, c.botName, c.maxBody, c.current = bot, m.Chat().ShownName(bot), m.Settings().MaxBody, c.current || current
-		read(botView{m.Chat(), m.Sessions(), c.botAPI, bot})
+		read(botView{m.Chat(), m.Sessions(), c.API, bot})
 	})
 	return errorOfReply(replica.Reply{Code: code})
 }
 
 func (c *apiCall) ask(q replica.Query) (replica.Reply, error) {
-	r := c.h.gateway.AskAsBot(c.ctx, c.hash, q)
+	r := c.cfg.Gateway.AskAsBot(c.ctx, c.hash, q)
 	return r, errorOfReply(r)
 }
 
-// baseURL is where the caller reaches the cluster.
-func (c *apiCall) baseURL() string {
-	if len(c.h.proxies) > 0 && c.h.cfg.URL != "" { // a proxy need not pass Host on
-		return c.h.cfg.URL
-	}
-	return c.h.origin(c.r)
-}
-
-// pageURL is where people reach it.
-func (c *apiCall) pageURL() string { return cmp.Or(c.h.cfg.URL, c.baseURL()) + "/" }
+// pageURL is where people reach the cluster.
+func (c *apiCall) pageURL() string { return cmp.Or(c.cfg.PageURL, c.cfg.BaseURL(c.r)) + "/" }
 
 func (c *apiCall) authTest() (object, error) {
-	hello, id := c.h.gateway.Hello(), c.userID(c.bot)
+	hello, id := c.cfg.Gateway.Hello(), c.userID(c.bot)
 	return object{"url": c.pageURL(), "team": cmp.Or(hello.GetPolicy().GetTeamName(), hello.GetClusterName()), "team_id": c.teamID(),
 		"user": c.botName, "user_id": id, "bot_id": id, "is_enterprise_install": false}, nil
 }

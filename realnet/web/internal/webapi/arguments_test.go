@@ -1,4 +1,4 @@
-package web
+package webapi
 
 import (
 	"bytes"
@@ -48,7 +48,7 @@ func FuzzAPIRequest(f *testing.F) {
 		if !utf8.ValidString(content.Text(slack.Names{}, true)) || badPage == nil && (page.limit < 1 || page.limit > 1000) {
 			t.Errorf("read as %q and %+v", content, page)
 		}
-		r := httptest.NewRequest("POST", botUploadPath, bytes.NewReader(body))
+		r := httptest.NewRequest("POST", uploadPath, bytes.NewReader(body))
 		r.Header.Set("Content-Type", contentType)
 		if file, err := uploadedBytes(r, int64(len(body))); err == nil {
 			if data, _ := io.ReadAll(file); !bytes.Contains(body, data) {
@@ -60,7 +60,7 @@ func FuzzAPIRequest(f *testing.F) {
 
 // A ts survives being read. No text is a ticket, or names a conversation in a cluster that has none, but that of the bot with itself.
 func FuzzAPINames(f *testing.F) {
-	v, key := botView{state: chat.New(chat.Settings{}), api: &botAPI{ids: "A", exportIDs: "B"}, bot: 2}, make([]byte, 32)
+	v, key := botView{state: chat.New(chat.Settings{}), api: &API{ids: "A", exportIDs: "B"}, bot: 2}, make([]byte, 32)
 	for i, cmd := range []chat.Command{chat.Raise{Level: chat.NewestLevel}, chat.ByOperator{Seq: 1, Command: chat.CreateBot{Name: "echo", Hash: chat.InviteHash{1}}}} {
 		v.state.ApplyInternal(chat.Stamp{Index: uint64(i + 1), Level: chat.NewestLevel}, cmd, &chat.Outcome{})
 	}

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 // An upload has three steps, and each may go to another server. The file's id in these steps is the key of its chat.Upload.
 
@@ -18,15 +18,19 @@ import (
 	"parley/core/session"
 	"parley/realnet/internal/transfer"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/httpbase"
 )
 
 const (
-	botUploadPath = "/api/files" // as for the page, because proxies let large bodies pass only there
-	botFilesPath  = "/api/bot/files/"
+	uploadPath = "/api/files" // as for the page, because proxies let large bodies pass only there
+
+	// FilesPath is where a bot downloads a file. Its key follows.
+	FilesPath = "/api/bot/files/"
 )
 
-func uploadsWithTicket(r *http.Request) bool {
-	return r.Method == http.MethodPost && r.URL.Path == botUploadPath && r.URL.Query().Has("ticket")
+// UploadsWithTicket tells the upload of a bot from that of a page, which has the same path.
+func UploadsWithTicket(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.URL.Path == uploadPath && r.URL.Query().Has("ticket")
 }
 
 func botCaller(hash chat.InviteHash) transfer.Caller {
@@ -39,29 +43,31 @@ func (c *apiCall) beginUpload() (object, error) {
 		return nil, refusedAs("invalid_arguments", "want a filename, and a length above 0")
 	}
 	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.FileName(c.args["filename"])}
-	if no, ok := errors.AsType[*transfer.Refusal](c.h.gateway.MayUpload(c.ctx, connOf(c.r), botCaller(c.hash), t.Key, size)); ok {
+	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.hash), t.Key, size)
+	if no, ok := errors.AsType[*transfer.Refusal](err); ok {
 		return nil, reword(errorOfReply(replica.Reply{Code: no.Code, Why: cmp.Or(no.Why, no.Label)}), "msg_too_long", "file_upload_size_restricted")
 	}
-	return object{"upload_url": c.ticketURL(botUploadPath, t, time.Hour), "file_id": c.ids.ID('F', t.Key)}, nil
+	return object{"upload_url": c.ticketURL(uploadPath, t, time.Hour), "file_id": c.ids.ID('F', t.Key)}, nil
 }
 
-func (a *botAPI) upload(w http.ResponseWriter, r *http.Request) {
+// ServeUpload takes the bytes of a file, from a request for which UploadsWithTicket is true.
+func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 	t, ok := a.ticketOf(w, r)
 	if !ok {
 		return
 	}
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Time{}) // as in transferring
+	_ = control.SetWriteDeadline(time.Time{}) // a transfer's deadlines move with its bytes
 	body, err := uploadedBytes(r, t.Size)
 	if err == nil {
-		_, err = a.h.gateway.Upload(r.Context(), connOf(r), botCaller(t.hash()),
+		_, err = a.cfg.Gateway.Upload(r.Context(), httpbase.ConnOf(r), botCaller(t.hash()),
 			transfer.Upload{Key: t.Key, Size: t.Size, Name: t.Name, Body: body, SetDeadline: control.SetReadDeadline})
 	}
 	if err != nil {
-		refuse(w, r, err)
+		a.cfg.RefuseTransfer(w, r, err)
 		return
 	}
-	writeWhole(w, http.StatusOK, plainText, fmt.Sprint("OK - ", t.Size))
+	httpbase.WriteWhole(w, http.StatusOK, httpbase.PlainText, fmt.Sprint("OK - ", t.Size))
 }
 
 // uploadedBytes finds the file in a multipart form, whose field each library names differently. Any other body is the file itself.
@@ -91,7 +97,7 @@ type namedFile struct {
 }
 
 func (args apiArguments) files() (list []namedFile, _ error) {
-	if text := args["files"]; len(text) > largePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 || len(list) > chat.MaxFiles {
+	if text := args["files"]; len(text) > LargePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 || len(list) > chat.MaxFiles {
 		return nil, refusedAs("invalid_arguments", fmt.Sprintf(`files must list 1 to %d, as in [{"id": "F…"}]`, chat.MaxFiles))
 	}
 	return list, nil
@@ -128,14 +134,15 @@ func (c *apiCall) completeUpload() (object, error) {
 }
 
 func (c *apiCall) showFile(f chat.File) object {
-	url := c.baseURL() + botFilesPath + f.Key().String()
+	url := c.cfg.BaseURL(c.r) + FilesPath + f.Key().String()
 	return object{"id": c.ids.ID('F', uint64(f.ID)), "name": f.Name, "title": f.Name, "mimetype": f.Type, "size": f.Size,
 		"url_private": url, "url_private_download": url + "?download"}
 }
 
-func (a *botAPI) download(w http.ResponseWriter, r *http.Request) {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // as in transferring
-	if err := a.h.download(w, r, botCaller(trust.TokenHash(botToken(r, "")))); err != nil {
-		refuse(w, r, err)
+// ServeDownload gives a bot the file that the path value "key" names.
+func (a *API) ServeDownload(w http.ResponseWriter, r *http.Request) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a transfer's deadlines move with its bytes
+	if err := a.cfg.Download(w, r, botCaller(trust.TokenHash(botToken(r, "")))); err != nil {
+		a.cfg.RefuseTransfer(w, r, err)
 	}
 }

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 import (
 	"cmp"
@@ -59,7 +59,7 @@ func (c *apiCall) text(argument string, in apiChannel, most int) (string, error)
 func (c *apiCall) convertText(argument string) (text convertedText, _ error) {
 	ids := slackIDs{wanted: map[string]bool{}, known: map[string]string{}}
 	convert := func() error {
-		return c.inTurn(c.h.converting, len(c.args[argument])+len(c.args["blocks"])+len(c.args["attachments"])+len(c.args["markdown_text"]), func() error {
+		return c.inTurn(c.converting, len(c.args[argument])+len(c.args["blocks"])+len(c.args["attachments"])+len(c.args["markdown_text"]), func() error {
 			content, err := c.args.content(argument)
 			text.body, text.literals = content.TextAndLiterals(ids.names(), true)
 			return err

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 import (
 	"cmp"
@@ -41,7 +41,7 @@ func (c *apiCall) read(in apiChannel, q replica.History) (*replica.Thread, error
 	}
 	r, err := c.ask(q)
 	for i := 0; err == nil && i < len(r.Thread.Messages); i++ {
-		c.held.add(len(r.Thread.Messages[i].Body))
+		c.held.Add(len(r.Thread.Messages[i].Body))
 	}
 	return r.Thread, err
 }

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 // Socket Mode. Only a device has a place in a feed, so all sockets of a token share one, which every server derives from the token.
 // That place moves only over what the program has acknowledged.
@@ -22,13 +22,15 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet"
+	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
 
 const (
-	botSocketPath = "/api/bot/socket"
+	// SocketPath is where a bot opens its socket.
+	SocketPath = "/api/bot/socket"
 
-	openEnvelopes = 32          // how far a socket may run ahead of the oldest unacknowledged envelope
+	OpenEnvelopes = 32          // how far a socket may run ahead of the oldest unacknowledged envelope
 	ackWithin     = time.Minute // the socket ends if that envelope waits longer
 )
 
@@ -45,10 +47,10 @@ func (c *apiCall) openConnection() (object, error) {
 		if tooLong != nil {
 			return nil, refusedAs("invalid_auth", tooLong.Error())
 		}
-		r := c.h.decide(c.r.WithContext(c.ctx), encoded)
+		r := c.cfg.Decide(c.r.WithContext(c.ctx), encoded)
 		err = errorOfReply(replica.Reply{Code: r.GetCode(), Why: r.GetWhy(), AfterMs: r.GetAfterMs()})
 	}
-	url := c.ticketURL(botSocketPath, apiTicket{Device: append(call.Device[:], secrets.Device[:]...)}, 2*time.Minute)
+	url := c.ticketURL(SocketPath, apiTicket{Device: append(call.Device[:], secrets.Device[:]...)}, 2*time.Minute)
 	return object{"url": "ws" + strings.TrimPrefix(url, "http")}, err
 }
 
@@ -78,14 +80,15 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 
 // botSocket joins a program's WebSocket to the bot's feed.
 type botSocket struct {
-	api     *botAPI
+	api     *API
 	r       *http.Request // its context ends with the socket
 	ws      *websocket.Conn
 	session *realnet.GatewaySession
 	hash    chat.InviteHash
-	device  *device
-	taken   uint64        // the last event that follow has turned into envelopes
-	window  chan struct{} // has a value for each envelope in open
+	device  session.DeviceID
+	secret  [wire.SecretLen]byte // of the device
+	taken   uint64               // the last event that follow has turned into envelopes
+	window  chan struct{}        // has a value for each envelope in open
 
 	mu    sync.Mutex // also for session.Send
 	sub   uint64
@@ -110,14 +113,16 @@ var (
 	errNoFeed    = errors.New("this server cannot serve the bot's feed now")
 )
 
-func (a *botAPI) socket(w http.ResponseWriter, r *http.Request) {
+// ServeSocket serves a WebSocket of Socket Mode until it ends.
+func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	t, ok := a.ticketOf(w, r)
-	if !ok || len(t.Device) != len(device{}) {
+	if !ok || len(t.Device) != wire.IDLen+wire.SecretLen {
 		return
 	}
 	ctx, end := context.WithCancelCause(r.Context())
 	defer end(nil)
-	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), device: (*device)(t.Device), window: make(chan struct{}, openEnvelopes)}
+	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), window: make(chan struct{}, OpenEnvelopes),
+		device: session.DeviceID(t.Device[:wire.IDLen]), secret: [wire.SecretLen]byte(t.Device[wire.IDLen:])}
 	if err := s.call((*apiCall).catchUp); isFinal(err) {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
@@ -129,7 +134,7 @@ func (a *botAPI) socket(w http.ResponseWriter, r *http.Request) {
 	if s.ws, _ = websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}); s.ws == nil {
 		return // Accept has answered
 	}
-	s.session = a.h.gateway.Open(ctx, connOf(r), a.h.clientAddr(r))
+	s.session = a.cfg.Gateway.Open(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r))
 	defer s.session.Close()
 	var running sync.WaitGroup
 	running.Go(func() { end(s.readAcks()) })
@@ -147,9 +152,9 @@ func (s *botSocket) call(do func(*apiCall) error) error {
 
 func (s *botSocket) write(ctx context.Context, frame object) error {
 	text, _ := json.Marshal(frame) // texts, numbers and lists cannot fail
-	held := &heldBytes{conn: connOf(s.r)}
-	defer held.release()
-	held.add(len(text))
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(s.r)}
+	defer held.Release()
+	held.Add(len(text))
 	return s.ws.Write(ctx, websocket.MessageText, text)
 }
 
@@ -167,7 +172,7 @@ func (s *botSocket) disconnect(why error) {
 // watch pings even a busy program, because libraries take a server without pings for dead. It checks the token too: follow does not
 // hear of its end while the program lags.
 func (s *botSocket) watch() error {
-	for ctx := s.r.Context(); pause(ctx, pingEvery); {
+	for ctx := s.r.Context(); httpbase.Pause(ctx, httpbase.PingEvery); {
 		s.mu.Lock()
 		late := len(s.open) > 0 && time.Since(s.since) > ackWithin
 		s.mu.Unlock()
@@ -177,7 +182,7 @@ func (s *botSocket) watch() error {
 		if err := s.call(func(c *apiCall) error { return c.look(func(botView) {}) }); err != nil {
 			return err
 		}
-		if !answered(ctx, s.ws.Ping, 2*pongWithin) {
+		if !httpbase.PingAnswered(ctx, s.ws.Ping, 2*httpbase.PongWithin) {
 			return errors.New("a ping was not answered in time")
 		}
 	}
@@ -192,7 +197,7 @@ func (s *botSocket) follow() error {
 		if attached, err = s.subscribe(); attached {
 			served = time.Now()
 		} else {
-			pause(s.r.Context(), 200*time.Millisecond)
+			httpbase.Pause(s.r.Context(), 200*time.Millisecond)
 		}
 	}
 	return cmp.Or(err, errNoFeed)
@@ -203,8 +208,8 @@ func (s *botSocket) follow() error {
 func (s *botSocket) subscribe() (attached bool, err error) {
 	s.mu.Lock()
 	s.sub++
-	attach := replica.Attach{Sub: s.sub, Device: session.DeviceID(s.device.id()), After: s.acked, FromCursor: s.taken == 0, Rooms: true, Level: chat.NewestLevel}
-	err = s.session.Send(&wire.ClientFrame{Attaches: []*wire.Attach{wire.EncodeAttach(&attach, [wire.SecretLen]byte(s.device.secret()))}})
+	attach := replica.Attach{Sub: s.sub, Device: s.device, After: s.acked, FromCursor: s.taken == 0, Rooms: true, Level: chat.NewestLevel}
+	err = s.session.Send(&wire.ClientFrame{Attaches: []*wire.Attach{wire.EncodeAttach(&attach, s.secret)}})
 	s.mu.Unlock()
 	for err == nil {
 		var f *wire.ServerFrame
@@ -254,7 +259,7 @@ func (s *botSocket) sendDeferred(e chat.Event) error {
 	for after := e.From - 1; after < e.To; {
 		var page *replica.Thread
 		err := s.call(func(c *apiCall) (err error) {
-			page, err = c.read(apiChannel{Summary: chat.Summary{ID: e.Conversation}}, replica.History{After: after, Limit: openEnvelopes})
+			page, err = c.read(apiChannel{Summary: chat.Summary{ID: e.Conversation}}, replica.History{After: after, Limit: OpenEnvelopes})
 			return err
 		})
 		if hasWord(err, "channel_not_found") {

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 import (
 	"net/http"
@@ -60,7 +60,7 @@ func TestPayloadsOfSenders(t *testing.T) {
 	imported := slackIDs{map[string]bool{}, map[string]string{"U1": "ada", "C1": "#ops"}}
 	for _, p := range payloads {
 		to, read, err := readPayload(p.contentType, []byte(p.body), imported.names())
-		text := chat.Disarm(read.body, read.literals, maxPayload, func(string) bool { return true })
+		text := chat.Disarm(read.body, read.literals, MaxPayload, func(string) bool { return true })
 		if err != nil {
 			text = "invalid"
 		}

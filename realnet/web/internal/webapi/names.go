@@ -1,4 +1,4 @@
-package web
+package webapi
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ const (
 	namesAtOnce  = 1000    // that the server's loop looks up for one call
 )
 
-func (a *botAPI) teamID() string             { return a.ids.ID('T', 0) }
-func (a *botAPI) userID(uid chat.UID) string { return a.ids.ID('U', uint64(uid)) }
+func (a *API) teamID() string             { return a.ids.ID('T', 0) }
+func (a *API) userID(uid chat.UID) string { return a.ids.ID('U', uint64(uid)) }
 
 // apiChannel is a conversation as the bot sees it. A direct one or a group has no ID until its first message.
 type apiChannel struct {
@@ -25,7 +25,7 @@ type apiChannel struct {
 }
 
 // channelID names a direct conversation by its partner, so that it is the same before and after the first message.
-func (a *botAPI) channelID(in apiChannel) string {
+func (a *API) channelID(in apiChannel) string {
 	switch {
 	case in.Partner != 0:
 		return a.ids.ID('D', uint64(in.Partner))
@@ -56,7 +56,7 @@ func (in apiChannel) kind() (listed, inEvents string) {
 type botView struct {
 	state    *chat.State
 	sessions *session.Table
-	api      *botAPI
+	api      *API
 	bot      chat.UID
 }
 

@@ -1,4 +1,4 @@
-package web
+package webapi
 
 import (
 	"encoding/base64"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet/web/internal/httpbase"
 )
 
 // apiTicket is the credential in the URL of an upload or a socket, because libraries send no token there. It is sealed for one path
@@ -26,26 +27,27 @@ func (t apiTicket) hash() chat.InviteHash { return chat.InviteHash(t.Hash) }
 
 func (t apiTicket) seal(key []byte) string {
 	plain, _ := json.Marshal(t) // texts and numbers cannot fail
-	return base64.RawURLEncoding.EncodeToString(sealer(key).Seal(nil, nil, plain, nil))
+	return base64.RawURLEncoding.EncodeToString(httpbase.Sealer(key).Seal(nil, nil, plain, nil))
 }
 
 func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool) {
 	sealed, _ := base64.RawURLEncoding.DecodeString(text) // Open refuses what is left of a bad text
-	plain, err := sealer(key).Open(nil, nil, sealed, nil)
+	plain, err := httpbase.Sealer(key).Open(nil, nil, sealed, nil)
 	ok = err == nil && json.Unmarshal(plain, &t) == nil && len(t.Hash) == len(chat.InviteHash{}) && now.Unix() <= t.Until
 	return t, ok
 }
 
 func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string {
 	t.Hash, t.Until = c.hash[:], time.Now().Add(life).Unix()
-	return c.baseURL() + path + "?ticket=" + t.seal(c.h.gateway.ClusterSecret(path))
+	return c.cfg.BaseURL(c.r) + path + "?ticket=" + t.seal(c.cfg.Gateway.ClusterSecret(path))
 }
 
 // ticketOf returns the ticket of a request. If there is no valid one, it answers with 403.
-func (a *botAPI) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool) {
-	t, ok := openAPITicket(a.h.gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
+func (a *API) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool) {
+	t, ok := openAPITicket(a.cfg.Gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
 	if !ok {
-		answerEarly(w, r, http.StatusForbidden, plainText, "this URL is not valid, or has expired: ask for a new one\n")
+		httpbase.AnswerEarly(w, r, http.StatusForbidden, httpbase.PlainText,
+			"this URL is not valid, or has expired: ask for a new one\n")
 	}
 	return t, ok
 }
