@@ -60,39 +60,74 @@ func (c *apiCall) listConversations() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	types := listArgument(cmp.Or(c.args["types"], "public_channel"))
-	for _, kind := range types {
-		if !slices.Contains([]string{"public_channel", "private_channel", "mpim", "im"}, kind) {
-			return nil, refusedAs("invalid_types", "")
-		}
+	filter, err := c.args.conversationFilter()
+	if err != nil {
+		return nil, err
 	}
-	shown, last := []object{}, ""
-	for next := cmp.Or(page.after, string(activeRooms)); ; {
-		list := next[0]
-		part, err := c.listPart(list, next[1:])
+	shown, lastShown := []object{}, ""
+	for cursor := cmp.Or(page.after, string(activeRooms)); cursor != ""; {
+		list := cursor[0]
+		part, err := c.listPart(list, cursor[1:])
 		if err != nil {
 			return nil, err
 		}
 		for _, sum := range part.Conversations {
-			next = fmt.Sprintf("%c%d", list, sum.ID)
-			if list == activeRooms {
-				next = string(list) + sum.Name
-			}
-			kind, _ := apiChannel{Summary: sum}.kind()
-			if !slices.Contains(types, kind) || sum.Archived && c.args.flag("exclude_archived") || list == directAndGroups && chat.IsRoom(sum.Name) {
+			cursor = cursorAfter(list, sum)
+			if !filter.keeps(list, sum) {
 				continue
 			}
+			// A full page ends only when one more is found, so that its cursor does not lead to an empty page.
 			if len(shown) == page.limit {
-				return page.answer("channels", shown, last), nil
+				return page.answer("channels", shown, lastShown), nil
 			}
-			shown, last = append(shown, c.showChannel(apiChannel{Summary: sum})), next
+			shown = append(shown, c.showChannel(apiChannel{Summary: sum}))
+			lastShown = cursor
 		}
-		if !part.More && list == directAndGroups {
-			return page.answer("channels", shown, ""), nil
-		} else if !part.More {
-			next = string(list+1) + "0"
+		if !part.More {
+			cursor = startOfNextList(list)
 		}
 	}
+	return page.answer("channels", shown, ""), nil
+}
+
+// conversationFilter says which conversations a call of conversations.list asks for.
+type conversationFilter struct {
+	types           []string
+	excludeArchived bool
+}
+
+func (args apiArguments) conversationFilter() (conversationFilter, error) {
+	types := listArgument(cmp.Or(args["types"], "public_channel"))
+	for _, kind := range types {
+		if !slices.Contains([]string{"public_channel", "private_channel", "mpim", "im"}, kind) {
+			return conversationFilter{}, refusedAs("invalid_types", "")
+		}
+	}
+	return conversationFilter{types: types, excludeArchived: args.flag("exclude_archived")}, nil
+}
+
+func (f conversationFilter) keeps(list byte, sum chat.Summary) bool {
+	kind, _ := apiChannel{Summary: sum}.kind()
+	wantedType := slices.Contains(f.types, kind)
+	excluded := sum.Archived && f.excludeArchived
+	listedBefore := list == directAndGroups && chat.IsRoom(sum.Name) // the last list also has the bot's own rooms
+	return wantedType && !excluded && !listedBefore
+}
+
+// cursorAfter returns the place behind a conversation. Active rooms are sorted by name, and the other lists by id.
+func cursorAfter(list byte, sum chat.Summary) string {
+	if list == activeRooms {
+		return string(list) + sum.Name
+	}
+	return fmt.Sprintf("%c%d", list, sum.ID)
+}
+
+// startOfNextList returns the cursor at which the following list begins, or nothing after the last list.
+func startOfNextList(list byte) string {
+	if list == directAndGroups {
+		return ""
+	}
+	return string(list+1) + "0"
 }
 
 func (c *apiCall) listPart(list byte, after string) (*replica.Listing, error) {
