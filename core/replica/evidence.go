@@ -62,47 +62,76 @@ func (m *Machine) lookupFor(c *Call) lookup {
 // ones of their devices: the log refuses a number that comes before its turn.
 func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []waiting) {
 	first := 0
-	for first < len(batch) && batch[first].lookup.seq == 0 && batch[first].lookup.count.To == 0 && batch[first].changes() == 0 {
+	for first < len(batch) && batch[first].needsNoEvidence() { // most batches end here, and are not copied
 		first++
 	}
 	ready = batch[:first]
-	fetches, countings, stopped := 0, 0, map[session.DeviceID]bool{}
-	var changing map[uint64]bool
+	var pass evidencePass
+	stopped := map[session.DeviceID]bool{}
 	for i := first; i < len(batch); i++ {
 		w := &batch[i]
-		if fetches < maxLookups {
-			m.lookUp(w, out)
-		}
-		if w.lookup.seq != 0 {
-			fetches++
-			stopped[w.call.Device] = true
-		}
-		if w.lookup.count.open() && !stopped[w.call.Device] {
-			if countings < maxCountings {
-				m.count(w, out)
-			}
-			if w.lookup.count.open() {
-				countings++
-				stopped[w.call.Device] = true
-			}
-		}
-		if w.changes() != 0 && m.relays.updating(m, w.evidence.Message.Conversation) {
-			stopped[w.call.Device] = true
-		}
-		if message := w.changes(); message != 0 && !stopped[w.call.Device] {
-			if changing == nil {
-				changing = m.door.changing()
-			}
-			stopped[w.call.Device], changing[message] = changing[message], true
-		}
-		if stopped[w.call.Device] {
-			later = append(later, *w)
-		} else {
+		isReady := pass.advance(m, w, stopped[w.call.Device], out)
+		if isReady {
 			w.evidence.Own = w.lookup.count.OwnCount
 			ready = append(ready, *w)
+		} else {
+			stopped[w.call.Device] = true
+			later = append(later, *w)
 		}
 	}
 	return ready, later
+}
+
+// needsNoEvidence says that there is nothing more to read for a command, nothing to count, and no turn to wait for.
+func (w *waiting) needsNoEvidence() bool {
+	return w.lookup.seq == 0 && w.lookup.count.To == 0 && w.changes() == 0
+}
+
+// evidencePass is what the earlier commands of a batch have used up.
+type evidencePass struct {
+	fetches, countings int             // commands that wait for a message, and for a count
+	changing           map[uint64]bool // messages that they or unapplied entries may change; nil until it is needed
+}
+
+// advance gathers what it can of a command's evidence, and reports whether the command can be proposed now.
+// deviceWaits says that an earlier command of its device cannot: then only its message is read ahead.
+func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
+	if p.fetches < maxLookups {
+		m.lookUp(w, out)
+	}
+	if w.lookup.seq != 0 {
+		p.fetches++
+		return false
+	}
+	if deviceWaits {
+		return false
+	}
+	if w.lookup.count.open() && p.countings < maxCountings {
+		m.count(w, out)
+	}
+	if w.lookup.count.open() {
+		p.countings++
+		return false
+	}
+	return p.takeTurn(m, w)
+}
+
+// takeTurn reserves the message whose activity a command may change, if there is one. It fails while another change
+// is under way, which would outdate the evidence.
+func (p *evidencePass) takeTurn(m *Machine, w *waiting) bool {
+	message := w.changes()
+	if message == 0 {
+		return true
+	}
+	if m.relays.updating(m, w.evidence.Message.Conversation) {
+		return false
+	}
+	if p.changing == nil {
+		p.changing = m.door.changing()
+	}
+	free := !p.changing[message]
+	p.changing[message] = true
+	return free
 }
 
 // changes is the position of the message whose activity a command may change. It is 0 if there is none, or the message is not read yet.

@@ -42,47 +42,78 @@ func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raf
 // nothing takes its place, under the number that its device goes on from: else all that device said later would be refused.
 // Gone are the indexes of those.
 func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry, gone []raft.Index) {
+	tail := salvagedLog{from: from.Index, lastDSeq: lastDSeqs(rows)}
+	before := from
+	for i := range log {
+		e := &log[i]
+		if e.Index <= from.Index {
+			continue
+		}
+		adjacent := e.Index == before.Index+1 && i > 0 && log[i-1].Index == before.Index
+		breaksChain := adjacent && !continues(markOf(&log[i-1]), e)
+		if e.Term < before.Term || breaksChain {
+			break // it is of a log that came to nothing
+		}
+		tail.fillGap(before, e.Index)
+		tail.voidSkippedNumbers(e)
+		tail.entries = append(tail.entries, *e)
+		before = markOf(e)
+	}
+	chain := from.Chain
+	for i := range tail.entries {
+		chain = raft.ChainNext(chain, &tail.entries[i])
+		tail.entries[i].Chain = chain
+	}
+	return tail.entries, tail.gone
+}
+
+// lastDSeqs gives the number of the last command of each device whose session row is sound.
+func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 	last := map[session.DeviceID]uint64{}
 	for _, r := range rows {
-		if t := session.NewTable(); slices.Contains(session.Tables(), r.Table) && t.Load([]row.Row{r}) == nil {
+		if !slices.Contains(session.Tables(), r.Table) {
+			continue
+		}
+		t := session.NewTable()
+		if err := t.Load([]row.Row{r}); err == nil {
 			dev := session.DeviceID([]byte(r.Values[0].Str))
 			last[dev], _ = t.Last(dev)
 		}
 	}
-	open := 0 // the first of gone that no command was found for
-	for i := range log {
-		e := log[i]
-		if e.Index <= from.Index {
-			continue
-		}
-		before := raft.Mark{Index: from.Index, Term: from.Term, Time: from.Time}
-		if n := len(list); n > 0 {
-			before = markOf(&list[n-1])
-		}
-		if follows := e.Index == before.Index+1; e.Term < before.Term || follows && i > 0 && log[i-1].Index == before.Index && !continues(markOf(&log[i-1]), &e) {
-			break // it is of a log that came to nothing
-		}
-		for next := before.Index + 1; next < e.Index; next++ {
-			gone = append(gone, next)
-			list = append(list, raft.Entry{Index: next, Term: before.Term, Time: before.Time, Kind: raft.Noop})
-		}
-		if ent, err := decodeEntry(e.Data, chat.NewestLevel); err == nil && e.Kind == raft.Command && ent.numbered {
-			dev := ent.request.Device
-			for n := last[dev] + 1; n < ent.request.DSeq && open < len(gone); n++ {
-				void := ent
-				void.request.DSeq, void.command, void.evidence = n, chat.EncodeCommand(chat.Void{}), nil
-				filler := &list[gone[open]-from.Index-1]
-				filler.Kind, filler.Data = e.Kind, void.encode()
-				open++
-			}
-			last[dev] = ent.request.DSeq
-		}
-		list = append(list, e)
+	return last
+}
+
+// salvagedLog is the log that Behind builds.
+type salvagedLog struct {
+	from     raft.Index // the index before the first entry
+	entries  []raft.Entry
+	gone     []raft.Index // of the entries that stand in for missing ones
+	voided   int          // so many of gone have become commands; the others are still no-ops
+	lastDSeq map[session.DeviceID]uint64
+}
+
+// fillGap adds a no-op for each index between before and next.
+func (l *salvagedLog) fillGap(before raft.Mark, next raft.Index) {
+	for index := before.Index + 1; index < next; index++ {
+		l.gone = append(l.gone, index)
+		l.entries = append(l.entries, raft.Entry{Index: index, Term: before.Term, Time: before.Time, Kind: raft.Noop})
 	}
-	chain := from.Chain
-	for i := range list {
-		list[i].Chain = raft.ChainNext(chain, &list[i])
-		chain = list[i].Chain
+}
+
+// voidSkippedNumbers uses up the numbers that the device of e seems to have skipped. Each turns one of fillGap's
+// no-ops into a chat.Void, as long as there are any.
+func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
+	ent, err := decodeEntry(e.Data, chat.NewestLevel)
+	if err != nil || e.Kind != raft.Command || !ent.numbered {
+		return
 	}
-	return list, gone
+	dev := ent.request.Device
+	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voided < len(l.gone); n++ {
+		void := ent
+		void.request.DSeq, void.command, void.evidence = n, chat.EncodeCommand(chat.Void{}), nil
+		filler := &l.entries[l.gone[l.voided]-l.from-1]
+		filler.Kind, filler.Data = raft.Command, void.encode()
+		l.voided++
+	}
+	l.lastDSeq[dev] = ent.request.DSeq
 }
