@@ -24,30 +24,41 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 		named[o.key] = append(named[o.key], uid)
 	}
 	for _, o := range c.ops {
-		if o.code() != "" || o.onlyCounts() {
+		if !c.mayEndSession(o) {
 			continue
 		}
+		note := func(uid uint64) { last[uid] = max(last[uid], o.ret) }
 		switch o.op {
 		case opLogin:
-			if !c.mayBe(LoginExclusive) && !o.usesReset() && !o.replaces() && !(o.mayReplace() && c.mayBeAtLimit(o)) {
-				continue
-			}
 			for _, uid := range named[o.key] {
-				last[uid] = max(last[uid], o.ret)
+				note(uid)
 			}
 			if o.ok() {
-				last[o.ans.UID] = max(last[o.ans.UID], o.ret)
+				note(o.ans.UID)
 			}
-		case opAdmin:
-			if o.closesNamed() || o.endsDevices() || o.adminKind() == AdminSet { // the account may be one whose signup has no answer
-				last[0] = max(last[0], o.ret)
-			}
-		case opLogout, opDelete, opPasswd:
-			uid := c.deviceUID[o.device]
-			last[uid] = max(last[uid], o.ret)
+		case opAdmin: // the account may be one whose signup has no answer
+			note(0)
+		default:
+			note(c.deviceUID[o.device])
 		}
 	}
 	return last
+}
+
+// mayEndSession says that o may have ended the session of some device.
+func (c *feedCheck) mayEndSession(o *operation) bool {
+	if o.code() != "" || o.onlyCounts() {
+		return false
+	}
+	switch o.op {
+	case opLogin:
+		return c.mayBe(LoginExclusive) || o.usesReset() || o.replaces() || o.mayReplace() && c.mayBeAtLimit(o)
+	case opAdmin:
+		return o.closesNamed() || o.endsDevices() || o.adminKind() == AdminSet
+	case opLogout, opDelete, opPasswd:
+		return true
+	}
+	return false
 }
 
 // unshown finds the first message to the account, sent before t, that no stream has shown so far although it had

@@ -116,41 +116,68 @@ func (r *record) timeAt(pos uint64) uint64 {
 // earlyLogin demands, by the recorder's clock, that a login which does not take over waits for the lease of the device
 // before it. The epochs say which device that is, so no position is needed.
 func (ev *evidence) earlyLogin(h *History, r *Report) {
-	holders, commands := map[[2]uint64]*operation{}, make([][]*operation, len(ev.devices))
-	closings := map[int32][]*operation{} // by administrators, by key
-	for _, o := range ev.ops {
-		if (o.op == opSignup || o.op == opLogin) && o.ok() {
-			holders[[2]uint64{o.ans.UID, epochOf(o)}] = o
-		}
-		if (o.closesNamed() || o.endsDevices()) && o.code() == "" {
-			closings[o.key] = append(closings[o.key], o)
-		}
-		commands[o.device] = append(commands[o.device], o)
-		if o.createsBot() { // any departure may revoke its token
-			closings[o.key] = append(closings[o.key], slices.DeleteFunc(slices.Clone(ev.ops), func(o *operation) bool { return !o.isKind(AdminOffboard) })...)
-		}
-	}
+	index := newLeaseIndex(ev)
 	lease := millis(ev.meta.LeaseMs)
+	shortest := lease / 100 * (100 - clockErrorPercent)
 	for _, login := range ev.ops {
 		if login.op != opLogin || !login.ok() || login.Takeover {
 			continue
 		}
-		holder := holders[[2]uint64{login.ans.UID, login.ans.Epoch - 1}]
-		if holder == nil || holder.device == login.device {
+		last := index.renewalBefore(login)
+		if last == nil {
 			continue
 		}
-		if slices.ContainsFunc(closings[login.key], func(o *operation) bool { return !before(o, holder) && !before(login, o) }) {
-			continue
+		if waited := time.Duration(login.ret - last.call); waited < shortest {
+			illegal(r, RuleLease, login.pos(), ids(login, last),
+				"%s succeeded without taking over, within %v of %s, but a lease lasts %v",
+				login.name(), waited, last.name(), lease)
+			r.Core = ev.named(h, r)
+			return
 		}
-		last := lastUse(holder, commands[holder.device], login)
-		if last == nil || time.Duration(login.ret-last.call) >= lease/100*(100-clockErrorPercent) {
-			continue
-		}
-		illegal(r, RuleLease, login.pos(), ids(login, last), "%s succeeded without taking over, within %v of %s, but a lease lasts %v",
-			login.name(), time.Duration(login.ret-last.call), last.name(), lease)
-		r.Core = ev.named(h, r)
-		return
 	}
+}
+
+// A leaseIndex finds the operations that begin, renew and end leases.
+type leaseIndex struct {
+	holders  map[[2]uint64]*operation // by uid and epoch: the signup or login that began it
+	commands [][]*operation           // by device
+	closings map[int32][]*operation   // by key: how administrators may have closed the account's devices
+}
+
+func newLeaseIndex(ev *evidence) leaseIndex {
+	x := leaseIndex{
+		holders:  map[[2]uint64]*operation{},
+		commands: make([][]*operation, len(ev.devices)),
+		closings: map[int32][]*operation{},
+	}
+	noDeparture := func(o *operation) bool { return !o.isKind(AdminOffboard) }
+	for _, o := range ev.ops {
+		x.commands[o.device] = append(x.commands[o.device], o)
+		if (o.op == opSignup || o.op == opLogin) && o.ok() {
+			x.holders[[2]uint64{o.ans.UID, epochOf(o)}] = o
+		}
+		if (o.closesNamed() || o.endsDevices()) && o.code() == "" {
+			x.closings[o.key] = append(x.closings[o.key], o)
+		}
+		if o.createsBot() { // any departure may revoke its token
+			departures := slices.DeleteFunc(slices.Clone(ev.ops), noDeparture)
+			x.closings[o.key] = append(x.closings[o.key], departures...)
+		}
+	}
+	return x
+}
+
+// renewalBefore is the last renewal of the lease that a login had to wait for. It is nil if there may have been none.
+func (x leaseIndex) renewalBefore(login *operation) *operation {
+	holder := x.holders[[2]uint64{login.ans.UID, login.ans.Epoch - 1}]
+	if holder == nil || holder.device == login.device {
+		return nil
+	}
+	mayBeBetween := func(o *operation) bool { return !before(o, holder) && !before(login, o) }
+	if slices.ContainsFunc(x.closings[login.key], mayBeBetween) {
+		return nil
+	}
+	return lastUse(holder, x.commands[holder.device], login)
 }
 
 // lastUse is the last of a device's commands, from the one that opened it on, that renewed its lease before another

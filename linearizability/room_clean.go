@@ -53,51 +53,87 @@ func (sp *spec) meant(s *state, st *step) (list []int32) {
 	return list
 }
 
+// A cleanup is one command that cleans up, on its way through the rooms.
+type cleanup struct {
+	s       *state
+	st      *step
+	named   bool    // the command has a Name
+	meant   []int32 // the accounts of that name
+	changes int     // rooms archived and members removed so far
+}
+
 func (sp *spec) cleanRooms(s *state, st *step) outcome {
-	named, meant := st.userName() != "", sp.meant(s, st)
-	if named && len(meant) == 0 && (st.adminKind() != AdminLeaveRooms || s.accounts[s.devices[st.dev].account].role != guest) {
-		return outcome{code: codeNoSuchUser}
+	c := cleanup{s: s, st: st, named: st.userName() != "", meant: sp.meant(s, st)}
+	if c.named && len(c.meant) == 0 {
+		hidesNames := c.onlyLeaves() && s.accounts[c.caller()].role == guest // a guest must not learn who exists
+		if !hidesNames {
+			return outcome{code: codeNoSuchUser}
+		}
 	}
-	changes := 0
 	for r := range s.eachRoom {
-		invited := func(m member) bool { return m.invited && slices.Contains(meant, m.inviter) }
-		goes, archives, live := func(member) bool { return false }, false, r.isLive(s)
-		switch {
-		case st.adminKind() == AdminLeaveRooms:
-			goes = func(m member) bool {
-				return m.account == s.devices[st.dev].account && (invited(m) || !named && !live)
-			}
-		case r.name == general:
-		case !named:
-			archives = s.author(r.creator).life != alive && len(r.living(s)) == 0
-		case slices.Contains(meant, r.creator):
-			goes, archives = invited, true
-		}
-		due := slices.ContainsFunc(r.living(s), func(m member) bool { return goes(m) && !r.hasMessageOf(m) })
-		if r.isGroup() && live && (archives || due) && sp.spares(st) {
-			continue
-		}
-		if archives && due && (r.isGroup() || r.private && r.last.count() > 1) && sp.spares(st) {
-			goes = func(member) bool { return false }
-		}
-		if archives && live {
-			r.archived, changes = true, changes+1
-		}
-		for _, m := range r.living(s) {
-			switch {
-			case !goes(m) || r.hasMessageOf(m):
-			case m.vague && named: // the invitation may have changed nothing
-				m.doubted = true
-				r.put(m)
-			default:
-				r.remove(m.account)
-				r.archived, changes = r.archived || r.isGroup(), changes+1
-			}
-		}
-		s.setRoom(r)
+		c.clean(sp, r)
 	}
-	sp.imprecise = sp.imprecise || changes > cleanBatch
+	sp.imprecise = sp.imprecise || c.changes > cleanBatch
 	return outcome{}
+}
+
+func (c *cleanup) onlyLeaves() bool { return c.st.adminKind() == AdminLeaveRooms }
+func (c *cleanup) caller() int32    { return c.s.devices[c.st.dev].account }
+
+// clean changes one room. It asks spares only where the answer matters, because asking may make the verdict imprecise.
+func (c *cleanup) clean(sp *spec, r room) {
+	live, archives := r.isLive(c.s), c.archives(&r)
+	leavers := c.leavers(&r, live, archives)
+	closesGroup := r.isGroup() && live && (archives || len(leavers) > 0)
+	if closesGroup && sp.spares(c.st) {
+		return
+	}
+	hasPrivateHistory := r.isGroup() || r.private && r.last.count() > 1
+	if archives && len(leavers) > 0 && hasPrivateHistory && sp.spares(c.st) {
+		leavers = nil
+	}
+	if archives && live {
+		r.archived = true
+		c.changes++
+	}
+	for _, m := range leavers {
+		c.remove(&r, m)
+	}
+	c.s.setRoom(r)
+}
+
+// archives says that a named account has created the room or, without a name, that it is abandoned.
+func (c *cleanup) archives(r *room) bool {
+	switch {
+	case c.onlyLeaves(), r.name == general:
+		return false
+	case c.named:
+		return slices.Contains(c.meant, r.creator)
+	}
+	return c.s.author(r.creator).life != alive && len(r.living(c.s)) == 0
+}
+
+// leavers lists the members that the command takes out of a room. Whoever has written there since joining stays.
+func (c *cleanup) leavers(r *room, live, archives bool) []member {
+	return slices.DeleteFunc(r.living(c.s), func(m member) bool {
+		invited := m.invited && slices.Contains(c.meant, m.inviter)
+		goes := c.named && archives && invited
+		if c.onlyLeaves() {
+			goes = m.account == c.caller() && (invited || !c.named && !live)
+		}
+		return !goes || r.hasMessageOf(m)
+	})
+}
+
+func (c *cleanup) remove(r *room, m member) {
+	if m.vague && c.named { // the invitation may have changed nothing
+		m.doubted = true
+		r.put(m)
+		return
+	}
+	r.remove(m.account)
+	r.archived = r.archived || r.isGroup()
+	c.changes++
 }
 
 // spares says that a command leaves groups and the readers of private rooms alone, as it does from level 8 on. Only its answer shows the level.

@@ -29,49 +29,66 @@ type roomCommands struct {
 type roomPlace struct{ room, seq uint64 }
 
 func (ev *evidence) roomCommands() roomCommands {
-	c := roomCommands{messages: map[roomPlace]*operation{}, edits: map[uint64][]*operation{}, memberships: map[[2]uint64][]*operation{},
-		newest: map[uint64]*operation{}, notices: map[roomPlace][]*operation{}, shown: map[roomPlace]push{}, blocks: map[uint64]bool{}}
+	c := roomCommands{
+		messages: map[roomPlace]*operation{}, edits: map[uint64][]*operation{},
+		memberships: map[[2]uint64][]*operation{}, newest: map[uint64]*operation{},
+		notices: map[roomPlace][]*operation{}, shown: map[roomPlace]push{}, blocks: map[uint64]bool{},
+	}
 	if !ev.rooms.used {
 		return c
 	}
 	for _, o := range ev.ops {
-		if (o.verb == RoomShare || o.finishesImport()) && o.code() == "" {
-			c.shares = append(c.shares, o)
-		} else if o.verb == RoomHide && o.ok() {
-			c.hides = append(c.hides, o)
-		} else if o.is(RoomAutoJoin, RoomNoAutoJoin) && o.code() == "" {
-			c.autoJoins = append(c.autoJoins, o)
-		}
-		if name := ev.rooms.names[o.roomID]; o.verb == RoomUnarchive && o.code() == "" && (name == "" || name == general) {
-			c.limited = c.limited || ev.rooms.began[o.roomID] == nil
-		}
-		switch {
-		case o.code() != "":
-		case o.erasesInBulk():
-			c.erasures = append(c.erasures, o)
-		case o.op == opBlock:
-			c.blocks[ev.deviceUID[o.device]] = true
-		case o.op != opRoom:
-			c.cleaned, c.limited = c.cleaned || o.cleansRooms(), c.limited || o.setsLimit(ofMembers, ofMemberships)
-		case o.rewrites():
-			c.edits[o.seq] = append(c.edits[o.seq], o)
-		case o.unknown():
-			c.unanswered = append(c.unanswered, o)
-		case o.makesMessage():
-			c.addMessage(o, ev.drained)
-		case o.mayNotify():
-			at := roomPlace{o.ans.Room, o.ans.Seq}
-			c.notices[at] = append(c.notices[at], o)
-			c.noteNewest(o, ev.drained)
-		case o.joins() || o.leaves():
-			at := [2]uint64{o.ans.Room, o.ans.UID}
-			c.memberships[at] = append(c.memberships[at], o)
-			if o.announced() {
-				c.addMessage(o, ev.drained)
-			}
+		if o.code() == "" {
+			c.addSetting(ev, o)
+			c.addEffect(ev, o)
 		}
 	}
 	return c
+}
+
+// addSetting notes a command that may have changed what newcomers read of a room, or whether they join it.
+func (c *roomCommands) addSetting(ev *evidence, o *operation) {
+	switch {
+	case o.verb == RoomShare, o.finishesImport():
+		c.shares = append(c.shares, o)
+	case o.verb == RoomHide && o.ok():
+		c.hides = append(c.hides, o)
+	case o.is(RoomAutoJoin, RoomNoAutoJoin):
+		c.autoJoins = append(c.autoJoins, o)
+	case o.verb == RoomUnarchive: // nobody joined #general while it was archived
+		name := ev.rooms.names[o.roomID]
+		mayBeFirstGeneral := (name == "" || name == general) && ev.rooms.began[o.roomID] == nil
+		c.limited = c.limited || mayBeFirstGeneral
+	}
+}
+
+// addEffect sorts a command by what feeds may show of it.
+func (c *roomCommands) addEffect(ev *evidence, o *operation) {
+	switch {
+	case o.erasesInBulk():
+		c.erasures = append(c.erasures, o)
+	case o.op == opBlock:
+		c.blocks[ev.deviceUID[o.device]] = true
+	case o.op != opRoom:
+		c.cleaned = c.cleaned || o.cleansRooms()
+		c.limited = c.limited || o.setsLimit(ofMembers, ofMemberships)
+	case o.rewrites():
+		c.edits[o.seq] = append(c.edits[o.seq], o)
+	case o.unknown():
+		c.unanswered = append(c.unanswered, o)
+	case o.makesMessage():
+		c.addMessage(o, ev.drained)
+	case o.mayNotify():
+		at := roomPlace{o.ans.Room, o.ans.Seq}
+		c.notices[at] = append(c.notices[at], o)
+		c.noteNewest(o, ev.drained)
+	case o.joins() || o.leaves():
+		at := [2]uint64{o.ans.Room, o.ans.UID}
+		c.memberships[at] = append(c.memberships[at], o)
+		if o.announced() {
+			c.addMessage(o, ev.drained)
+		}
+	}
 }
 
 func (c *roomCommands) addMessage(o *operation, drained uint64) {

@@ -193,45 +193,66 @@ func newRoomFacts(ops []*operation) roomFacts {
 	if !slices.ContainsFunc(ops, (*operation).needsRooms) {
 		return roomFacts{}
 	}
-	f := roomFacts{used: true, since: forever, teams: forever, private: map[string]bool{}, renamed: map[string]bool{},
-		names: map[uint64]string{}, began: map[uint64]*operation{}, imports: map[uint64]imported{}, importedDirect: map[convID]uint64{}}
+	f := roomFacts{
+		used: true, since: forever, teams: forever,
+		private: map[string]bool{}, renamed: map[string]bool{},
+		names: map[uint64]string{}, began: map[uint64]*operation{},
+		imports: map[uint64]imported{}, importedDirect: map[convID]uint64{},
+	}
 	for _, o := range ops {
-		if o.code() == "" {
-			f.erases, f.expires = f.erases || o.erasesInBulk(), f.expires || o.setsRetention()
-			f.edited = f.edited || f.erases || o.rewrites()
-			f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink) // the provider may remove a linked account
-		}
 		f.withoutDevice = f.withoutDevice || o.withoutDevice()
-		if o.importsConversation() && o.code() == "" {
-			f.noteImport(o)
+		if o.code() == "" {
+			f.notePossible(o)
 		}
-		if o.verb == RoomCreatePrivate && o.code() == "" {
-			f.private[o.where] = true
-		}
-		if o.verb == RoomRename && o.code() == "" {
-			f.renamed[fold(o.spelt)] = true
-		}
-		if o.makesGuests() && o.code() == "" {
-			f.guests = append(f.guests, o)
-		}
-		if o.ok() && o.needsTeams() {
-			f.teams = min(f.teams, o.ret)
-		}
-		switch {
-		case !o.ok():
-		case o.op == opSend && o.ans.Seq == 1 && o.pos() != 0:
-			f.began[o.pos()] = o
-		case o.op == opRoom && o.ans.Room != 0 && !(o.hasGaps() && o.namesPartner()): // servers without rooms answer such a read too
-			f.since = min(f.since, o.ret)
-			if isRoomName(o.where) || o.namesGroup() {
-				f.names[o.ans.Room] = o.where
-			}
-			if o.creates() || o.mayOpenGroup() {
-				f.began[o.ans.Room] = o
-			}
+		if o.ok() {
+			f.noteCertain(o)
 		}
 	}
 	return f
+}
+
+// notePossible notes what an operation may have done. It was not refused, but it may have no answer.
+func (f *roomFacts) notePossible(o *operation) {
+	f.erases = f.erases || o.erasesInBulk()
+	f.expires = f.expires || o.setsRetention()
+	f.edited = f.edited || f.erases || o.rewrites()
+	f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink) // the provider may remove a linked account
+	if o.importsConversation() {
+		f.noteImport(o)
+	}
+	switch o.verb {
+	case RoomCreatePrivate:
+		f.private[o.where] = true
+	case RoomRename:
+		f.renamed[fold(o.spelt)] = true
+	}
+	if o.makesGuests() {
+		f.guests = append(f.guests, o)
+	}
+}
+
+// noteCertain notes what the answer to a successful operation proves.
+func (f *roomFacts) noteCertain(o *operation) {
+	if o.needsTeams() {
+		f.teams = min(f.teams, o.ret)
+	}
+	beginsDirect := o.op == opSend && o.ans.Seq == 1 && o.pos() != 0
+	if beginsDirect {
+		f.began[o.pos()] = o
+	}
+	if o.op != opRoom || o.ans.Room == 0 {
+		return
+	}
+	if o.hasGaps() && o.namesPartner() { // servers without rooms answer such a read too
+		return
+	}
+	f.since = min(f.since, o.ret)
+	if isRoomName(o.where) || o.namesGroup() {
+		f.names[o.ans.Room] = o.where
+	}
+	if o.creates() || o.mayOpenGroup() {
+		f.began[o.ans.Room] = o
+	}
 }
 
 func (o *operation) needsRooms() bool {
@@ -251,51 +272,89 @@ func (sp *spec) mayBeOlder(st *step) bool { return st.call <= sp.rooms.teams }
 
 // missingRooms is missing for rooms. made holds the names that were signed up.
 func (ev *evidence) missingRooms(made map[string]bool) string {
-	created, messages := map[string]bool{general: true}, map[uint64]uint64{} // by id; 0: unanswered
-	maps.Copy(created, ev.rooms.renamed)
+	c := newRoomCensus(ev, made)
 	for _, o := range ev.ops {
-		switch {
-		case o.finishesImport():
-			created[fold(o.spelt)] = true
-			continue
-		case !o.mayHaveSaid():
-			continue
-		case o.ok():
-			messages[o.ans.Room]++
-		default:
-			messages[0]++
-		}
-		created[o.where] = created[o.where] || o.creates()
-	}
-	beyond := func(id, seq uint64) bool { return ev.rooms.began[id] == nil && seq > messages[id]+messages[0] }
-	stranger := func(name string) bool { return !made[fold(strings.TrimPrefix(name, "@"))] }
-	for _, o := range ev.ops {
-		switch {
-		case o.op != opRoom:
-		case isRoomName(o.where) && !created[o.where] && (o.ok() || o.code() == codeNameTaken || o.code() == codeNotMember):
-			return fmt.Sprintf("%s finds %s, which nobody created here", o.who(), quoted(o.where))
-		case o.verb == RoomRename && o.code() == codeNameTaken && !created[fold(o.spelt)]:
-			return fmt.Sprintf("%s finds %s, which nobody created here", o.who(), quoted(o.spelt))
-		case o.creates() && o.code() == codeNotAllowed && o.where != general && len(ev.rooms.guests) == 0:
-			return fmt.Sprintf("%s is refused like a guest, and nobody here made one", o.who())
-		case !o.ok():
-		case o.key != nobody && stranger(o.userName()), slices.ContainsFunc(o.ans.Names, stranger),
-			o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger):
-			return fmt.Sprintf("%s %s, and meets an account that nobody signed up here", o.who(), o.deed())
-		case ev.mayFollowSuspension(o):
-			return fmt.Sprintf("%s %s as if its owner were suspended, and nobody here did that", o.who(), o.deed())
-		case !o.namesPartner() && beyond(o.ans.Room, max(o.ans.Seq, o.ans.Last)):
-			return fmt.Sprintf("%s has more messages than were sent here", o.roomName())
+		if text := c.missingInCall(o); text != "" {
+			return text
 		}
 	}
 	for _, f := range ev.feeds {
 		for e := range f.pushes() {
-			if e.variant == pushRoom && e.Kind != PushEdit && beyond(e.Room, max(e.Seq, e.ToSeq)) {
+			inRoom := e.variant == pushRoom && e.Kind != PushEdit
+			if inRoom && c.exceedsSent(e.Room, max(e.Seq, e.ToSeq)) {
 				return fmt.Sprintf("%s has more messages than were sent here", ev.roomName(e.Room))
 			}
 		}
 	}
 	return ""
+}
+
+// A roomCensus lists the rooms and messages that the commands of a history explain.
+type roomCensus struct {
+	ev       *evidence
+	made     map[string]bool   // the names that accounts may have got
+	created  map[string]bool   // the names that rooms may have got
+	messages map[uint64]uint64 // how many were sent, by id. 0 counts the unanswered, which may be in any room
+}
+
+func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
+	c := &roomCensus{ev: ev, made: made, created: map[string]bool{general: true}, messages: map[uint64]uint64{}}
+	maps.Copy(c.created, ev.rooms.renamed)
+	for _, o := range ev.ops {
+		switch {
+		case o.finishesImport():
+			c.created[fold(o.spelt)] = true
+			continue
+		case !o.mayHaveSaid():
+			continue
+		case o.ok():
+			c.messages[o.ans.Room]++
+		default:
+			c.messages[0]++
+		}
+		if o.creates() {
+			c.created[o.where] = true
+		}
+	}
+	return c
+}
+
+// exceedsSent says that too few messages were sent to explain number seq, in a room that may be older than the history.
+func (c *roomCensus) exceedsSent(id, seq uint64) bool {
+	return c.ev.rooms.began[id] == nil && seq > c.messages[id]+c.messages[0]
+}
+
+func (c *roomCensus) missingInCall(o *operation) string {
+	if o.op != opRoom {
+		return ""
+	}
+	findsRoom := isRoomName(o.where) && (o.ok() || o.code() == codeNameTaken || o.code() == codeNotMember)
+	findsNewName := o.verb == RoomRename && o.code() == codeNameTaken
+	refusedAsGuest := o.creates() && o.code() == codeNotAllowed && o.where != general
+	switch {
+	case findsRoom && !c.created[o.where]:
+		return fmt.Sprintf("%s finds %s, which nobody created here", o.who(), quoted(o.where))
+	case findsNewName && !c.created[fold(o.spelt)]:
+		return fmt.Sprintf("%s finds %s, which nobody created here", o.who(), quoted(o.spelt))
+	case refusedAsGuest && len(c.ev.rooms.guests) == 0:
+		return fmt.Sprintf("%s is refused like a guest, and nobody here made one", o.who())
+	case !o.ok():
+	case c.meetsStranger(o):
+		return fmt.Sprintf("%s %s, and meets an account that nobody signed up here", o.who(), o.deed())
+	case c.ev.mayFollowSuspension(o):
+		return fmt.Sprintf("%s %s as if its owner were suspended, and nobody here did that", o.who(), o.deed())
+	case !o.namesPartner() && c.exceedsSent(o.ans.Room, max(o.ans.Seq, o.ans.Last)):
+		return fmt.Sprintf("%s has more messages than were sent here", o.roomName())
+	}
+	return ""
+}
+
+// meetsStranger says that a call or its answer has a name that nobody signed up.
+func (c *roomCensus) meetsStranger(o *operation) bool {
+	stranger := func(name string) bool { return !c.made[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
+	return o.key != nobody && stranger(o.userName()) ||
+		slices.ContainsFunc(o.ans.Names, stranger) ||
+		o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger)
 }
 
 func (r *record) roomName(id uint64) string {
