@@ -56,43 +56,56 @@ func isLetterOrNumber(r rune) bool { return unicode.In(r, unicode.L, unicode.N) 
 // linkAt gives the link that s begins with, or "" if that is no address. s begins with http://, https:// or www.
 func linkAt(s string) string {
 	start := max(scheme(s), len("www."))
+	address := strings.TrimRight(s[start:linkEnd(s, start)], trailing)
+	if !host.MatchString(address) {
+		return ""
+	}
+	return s[:start+len(address)]
+}
+
+// linkEnd finds the first character that cannot belong to the link whose host begins at s[start].
+func linkEnd(s string, start int) int {
 	var open []int // where the brackets stand that are still open
-	end, inHost, unspaced := start, true, false
+	end, inHost := start, true
+	unspaced := false // this part of the link has a letter of an unspacedScript
 	for end < len(s) {
 		r, size := utf8.DecodeRuneInString(s[end:])
-		if endsLink(r) && !joinsWords(s[:end], r, s[end+size:]) {
+		endsHost := inHost && strings.ContainsRune("/?#", r)
+		badHost := endsHost && !host.MatchString(s[start:end])
+		if badHost || separates(s[:end], r, s[end+size:], inHost) {
 			break
 		}
-		if inHost && strings.ContainsRune("/?#", r) {
-			inHost = false
-			if !host.MatchString(s[start:end]) {
-				break
-			}
-		}
-		another := strings.ContainsRune(",;|", r) && (hasPrefix(s[end+1:], "http:") || hasPrefix(s[end+1:], "https:"))
-		if another || inHost && strings.ContainsRune(notInHost, r) {
-			break
-		}
-		if !unspaced && size > 1 && isLetterOrNumber(r) && unspacedScript.MatchString(string(r)) {
-			unspaced = true
-			if !beginsPart.MatchString(s[max(end-5, 0) : end+size]) {
-				break
-			}
+		turnsUnspaced := !unspaced && isUnspaced(r)
+		if turnsUnspaced && !beginsPart.MatchString(s[max(end-5, 0):end+size]) {
+			break // the sentence goes on
 		}
 		var fits bool
 		if open, fits = brackets(open, s, end); !fits {
 			break
 		}
-		unspaced = unspaced && !strings.ContainsRune("/?&#", r)
+		inHost = inHost && !endsHost
+		unspaced = (unspaced || turnsUnspaced) && !strings.ContainsRune("/?&#", r)
 		end += size
 	}
-	if len(open) > 0 {
-		end = open[0]
+	if len(open) > 0 { // a bracket that the link does not close belongs to the sentence
+		return open[0]
 	}
-	if rest := strings.TrimRight(s[start:end], trailing); host.MatchString(rest) {
-		return s[:start+len(rest)]
+	return end
+}
+
+// separates reports whether r stands between a link and what follows it, which may be the next link of a list.
+func separates(before string, r rune, after string, inHost bool) bool {
+	switch {
+	case endsLink(r):
+		return !joinsWords(before, r, after)
+	case inHost && strings.ContainsRune(notInHost, r):
+		return true
 	}
-	return ""
+	return strings.ContainsRune(",;|", r) && (hasPrefix(after, "http:") || hasPrefix(after, "https:"))
+}
+
+func isUnspaced(r rune) bool {
+	return r >= utf8.RuneSelf && isLetterOrNumber(r) && unspacedScript.MatchString(string(r))
 }
 
 // brackets updates the places of the open brackets by s[at], and says whether the link can go on.

@@ -66,37 +66,43 @@ func NotOurs(dir string) (path, owner, us string) {
 // walk visits dir and all that is in it, and in the store, which may be a link to another disk. Without copies, it does not look
 // into the directories in FilesName.
 func walk(dir string, copies bool, visit func(path string, st *syscall.Stat_t) error) error {
-	for _, root := range []string{dir, StorePath(dir)} {
-		real, err := filepath.EvalSymlinks(root)
+	for _, name := range []string{dir, StorePath(dir)} {
+		root, err := filepath.EvalSymlinks(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
-		}
-		if err == nil {
-			err = filepath.WalkDir(real, func(path string, e fs.DirEntry, err error) error {
-				switch {
-				case e == nil:
-					return err
-				case e.IsDir() && e.Name() == LostAndFound:
-					return fs.SkipDir
-				}
-				info, gone := e.Info()
-				if gone != nil { // SQLite removes files of its own
-					return nil
-				}
-				if done := visit(path, info.Sys().(*syscall.Stat_t)); done != nil {
-					return done
-				}
-				if !copies && e.IsDir() && filepath.Dir(path) == FilesPath(real) {
-					return fs.SkipDir
-				}
-				return err
-			})
 		}
 		if err != nil {
 			return err
 		}
+		if err := walkTree(root, copies, visit); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// walkTree is walk for one tree. It follows no link.
+func walkTree(root string, copies bool, visit func(path string, st *syscall.Stat_t) error) error {
+	return filepath.WalkDir(root, func(path string, e fs.DirEntry, readErr error) error {
+		switch {
+		case e == nil:
+			return readErr
+		case e.IsDir() && e.Name() == LostAndFound:
+			return fs.SkipDir
+		}
+		info, gone := e.Info()
+		if gone != nil { // SQLite removes files of its own
+			return nil
+		}
+		if err := visit(path, info.Sys().(*syscall.Stat_t)); err != nil {
+			return err
+		}
+		skipsCopies := !copies && e.IsDir() && filepath.Dir(path) == FilesPath(root)
+		if skipsCopies {
+			return fs.SkipDir
+		}
+		return readErr
+	})
 }
 
 func statOf(path string) (*syscall.Stat_t, error) {
