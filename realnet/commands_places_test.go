@@ -61,6 +61,7 @@ func wantPlaces(t *testing.T) {
 			E_NOT_BLOCKED E_BAD_INVITE`},
 	} {
 		source := strings.ToLower(sourceIn(t, place.paths))
+		source = strings.Join(strings.Fields(source), " ") // a formatter may break a line within a form
 		for _, name := range place.names {
 			text := fmt.Sprintf(place.form, name)
 			if !strings.Contains(source, strings.ToLower(text)) && !slices.Contains(strings.Fields(place.leftOut), name) {

@@ -35,7 +35,7 @@ func pageFunction(t testing.TB, target any, source string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		script += regexp.MustCompile(`(?m)^import .*|^export `).ReplaceAllString(string(text), "")
+		script += regexp.MustCompile(`(?m)^import [^;]*;|^export `).ReplaceAllString(string(text), "")
 	}
 	vm := goja.New()
 	function, err := vm.RunString(script + source)

@@ -26,7 +26,7 @@ func TestPageExplainsEverySetting(t *testing.T) {
 			}
 		}
 	}
-	for _, key := range regexp.MustCompile(`'([a-z=-]+)': \[?'`).FindAllStringSubmatch(pageSources()["parts/admin/settings.js"], -1) {
+	for _, key := range regexp.MustCompile(`'([a-z=-]+)':[\s\[]+'`).FindAllStringSubmatch(pageSources()["parts/admin/settings.js"], -1) {
 		got = append(got, key[1])
 	}
 	for _, name := range slices.Concat(want, got) {

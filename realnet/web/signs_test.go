@@ -44,7 +44,7 @@ func playSigns(t *testing.T, script string, seed int) (failure string) {
 		vm, dice := goja.New(), rand.New(rand.NewPCG(uint64(seed), 0))
 		check(t, vm.Set("random", func(n int) int { return dice.IntN(max(n, 1)) }))
 		check(t, vm.Set("callAs", func(who, fields string) string { return sockets[who].call(fields) }))
-		result, err := vm.RunString(regexp.MustCompile(`(?m)^import .*|^export `).ReplaceAllString(script+string(world), "") + "failure(120)")
+		result, err := vm.RunString(regexp.MustCompile(`(?m)^import [^;]*;|^export `).ReplaceAllString(script+string(world), "") + "failure(120)")
 		check(t, err)
 		failure = result.Export().(*goja.Promise).Result().String()
 	})
