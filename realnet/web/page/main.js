@@ -142,7 +142,8 @@ async function openAddress() {
 on('online', catchUp);
 on('listed', () => firstScreen.then(prefetch));
 on('renamed', renderAccount);
-on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {})); // prefetch goes on trying
+// prefetch goes on trying
+on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {}));
 
 // A failover is over before the banner appears.
 on('offline', (why) => {

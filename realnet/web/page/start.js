@@ -23,7 +23,8 @@ var Start = (() => {
   const box = /** @type {HTMLElement} */ (document.getElementById('loading'));
   const line = /** @type {HTMLElement} */ (box.querySelector('p'));
   const again = Object.assign(document.createElement('button'), { textContent: 'Try again now', hidden: true, onclick: () => location.reload() });
-  const reloads = Number(window.name.split(`${version} reloads `)[1]) || 0; // the name outlasts a reload, and needs no storage
+  // the name outlasts a reload, and needs no storage
+  const reloads = Number(window.name.split(`${version} reloads `)[1]) || 0;
   /** @type {Set<string>} the paths of the files that have arrived whole */
   const arrived = new Set();
   /** @type {'loading' | 'failed' | 'running'} */
@@ -120,7 +121,8 @@ var Start = (() => {
       const type = url.endsWith('.css') ? 'css' : 'script';
       if (response && response.ok && `${response.headers.get('Content-Type')}`.includes(type)) return response;
     }
-    const answer = await get(url, { method: 'HEAD', cache: 'no-store' }).catch(() => null); // a wrong hash hides the status
+    // a wrong hash hides the status
+    const answer = await get(url, { method: 'HEAD', cache: 'no-store' }).catch(() => null);
     throw new Error(notLoaded(url, !answer ? 'the server does not answer' : answer.ok ? 'it arrives damaged' : `the server answers with error ${answer.status}`));
   }
 
@@ -151,7 +153,8 @@ var Start = (() => {
       window.stop(); // Firefox holds back other requests while a style sheet hangs
       const problem = await storageProblem();
       if (problem) throw new Error(problem);
-      if (reloads < KEPT_RELOADS && await isKept()) return reload(); // a browser that stops or replaces the worker may drop its requests
+      // a browser that stops or replaces the worker may drop its requests
+      if (reloads < KEPT_RELOADS && await isKept()) return reload();
       const page = await fetchPage();
       await Promise.all(page.files.filter((file) => !file.onDemand && !arrived.has(file.url)).map((file) => download(file, true).then(() => arrived.add(file.url))));
       if (page.version === version && reloads >= QUICK_RELOADS && performance.now() < 60000 * 2 ** (reloads - QUICK_RELOADS)) {
@@ -171,7 +174,8 @@ var Start = (() => {
     phase = 'failed';
     clearTimeout(timer);
     if (!box.isConnected) document.body.prepend(box);
-    tryAgain(await storage || why); // blocked storage makes scripts throw
+    // blocked storage makes scripts throw
+    tryAgain(await storage || why);
   }
 
   /** @param {EventTarget | null} node @returns {string} the path of the file that node loads, if it is one of the page's */

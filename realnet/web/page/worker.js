@@ -103,7 +103,8 @@ async function onPush(payload) {
   const notice = read(payload);
   const [news = true, shown = []] = await Promise.all([optional(() => isNews(notice)), optional(() => worker.registration.getNotifications({ tag: notice.tag }))]);
   const latest = shown.findLast(({ data }) => data?.account === notice.data.account && data?.time);
-  if (!navigator.userAgent.match(/Chrome\/|Firefox\//)) shown.forEach((old) => old.close()); // Safari does not replace by tag
+  // Safari does not replace by tag
+  if (!navigator.userAgent.match(/Chrome\/|Firefox\//)) shown.forEach((old) => old.close());
   await show(news ? notice : latest ?? notice, news);
   // eslint-disable-next-line safari/scripts -- only some browsers have a badge
   if (news && Number(notice.count) >= 0) await optional(() => navigator.setAppBadge?.(notice.count));
@@ -126,7 +127,8 @@ async function onTap({ account, link }) {
   const { port1, port2 } = new MessageChannel();
   tab.postMessage({ open: url }, [port2]);
   if (await optional(() => new Promise((resolve) => { port1.onmessage = resolve; }), TAB_MS)) return null;
-  return tab.navigate(url).catch(() => worker.clients.openWindow(url)); // the tab is stuck, or of a version that does not listen
+  // the tab is stuck, or of a version that does not listen
+  return tab.navigate(url).catch(() => worker.clients.openWindow(url));
 }
 
 /**

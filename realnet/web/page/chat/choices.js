@@ -25,7 +25,8 @@ export const hasChoices = hasLevel8;
 export const choiceOf = (key) => (key === 'only-unread' && !hasChoices() ? stored(key) : wishes.get(key)?.value ?? choices.get(key) ?? '');
 
 async function refresh() {
-  const reply = hasChoices() && await ask({ listChoices: {} }).catch(() => null); // the next connection asks again
+  // the next connection asks again
+  const reply = hasChoices() && await ask({ listChoices: {} }).catch(() => null);
   if (reply && reply.index >= choicesIndex) [choices, choicesIndex] = [new Map(reply.choices.list.map(({ key, value }) => [key, value])), reply.index];
   emit('chosen');
 }

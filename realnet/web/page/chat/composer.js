@@ -75,7 +75,8 @@ export class Composer {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
     });
-    addEventListener('storage', ({ key }) => this.#conversation.name && isDraftKey(key) && this.load()); // from another tab
+    // from another tab
+    addEventListener('storage', ({ key }) => this.#conversation.name && isDraftKey(key) && this.load());
     addEventListener('resize', () => this.#render());
     on('opened', () => this.#render()); // a thread takes some of its width
     onPeople(() => this.#render());
@@ -294,7 +295,8 @@ export class Composer {
     const place = root ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' } : { replyTo: replyTo?.seq };
     /** @type {Command} */
     const command = edit ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } } : { send: { ...send, ...place } };
-    const named = targetOf(this.#draft) ?? (root ? this.#timeline.held(root) ?? state : undefined); // the root is no later than state.index
+    // the root is no later than state.index
+    const named = targetOf(this.#draft) ?? (root ? this.#timeline.held(root) ?? state : undefined);
     this.#set(edit ? { text, files, replyTo } : { text: '' });
     if (!edit) {
       this.#also.checked = false;

@@ -6,7 +6,8 @@ import { goTo } from './places.js';
 
 const OTHER_ACCOUNT = 'That notification was for another account.';
 
-const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker); // some private windows have none
+// some private windows have none
+const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
 
 /** A notification leads to /?account=UID#/c/… @param {URL | Location} url */
 const isMine = ({ search }) => [null, `${state.me.uid}`].includes(new URLSearchParams(search).get('account'));
@@ -28,7 +29,8 @@ export function clearNotifications() {
 
 /** @param {URL} url */
 function open(url) {
-  if ($('app').hidden || (!isMine(url) && !state.online)) return location.assign(url); // who is signed in is not known yet
+  // who is signed in is not known yet
+  if ($('app').hidden || (!isMine(url) && !state.online)) return location.assign(url);
   if (!isMine(url)) return toast(OTHER_ACCOUNT);
   closeDialog();
   goTo(url.hash);

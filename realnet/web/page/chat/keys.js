@@ -51,7 +51,8 @@ function composerAt(target, { composer, timeline, thread, threads }) {
  */
 function escape({ target, repeat, keyCode, shiftKey, altKey, ctrlKey, metaKey }, panes) {
   const leavesMessage = /** @type {Element} */ (target).closest('article') && document.activeElement !== target;
-  if (leavesMessage || repeat || keyCode === 229 || shiftKey || altKey || ctrlKey || metaKey) return; // 229 has ended a composition
+  // 229 has ended a composition
+  if (leavesMessage || repeat || keyCode === 229 || shiftKey || altKey || ctrlKey || metaKey) return;
   if ($('close-menu').offsetParent) $('close-menu').click();
   else if (!state.open || composerAt(target, panes).cancel()) return;
   else if (state.thread) panes.thread?.close();

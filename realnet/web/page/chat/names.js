@@ -30,7 +30,8 @@ export function renderName(typed) {
 /** @param {HTMLElement} node */
 function mark(node) {
   const name = node.dataset.name?.replace('@', '') ?? '';
-  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || !knowsLevel7(); // an older server has no directory
+  // an older server has no directory
+  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || !knowsLevel7();
   node.className = !exists ? '' : name === state.me.name?.toLowerCase() ? 'named me' : 'named';
   if (exists) node.setAttribute('href', `#/to/${encodeURIComponent(name)}`);
   else node.removeAttribute('href');

@@ -49,6 +49,7 @@ export async function showNamesake(place, c) {
   const shown = place.dataset.partner = `${c.partner} ${c.group && !c.id ? c.name : ''}`;
   fill(place);
   const names = c.group && !c.id ? othersIn(c) : isRoom(c) || !c.partner ? [] : [c.name];
-  const found = await Promise.all(names.map((name) => lookUp(name, ask).catch(() => undefined))); // the account is deleted
+  // the account is deleted
+  const found = await Promise.all(names.map((name) => lookUp(name, ask).catch(() => undefined)));
   if (place.dataset.partner === shown) fill(place, found.map((f) => f?.warning && (c.group || f.uid === c.partner) && el('p', { role: 'alert' }, f.warning)));
 }

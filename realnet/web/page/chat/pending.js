@@ -33,7 +33,8 @@ function render() {
   const inThread = shown.filter((line) => state.thread && line.root === state.thread && !hasLeftThread(line) && line.conversation === state.open?.id);
   renderList($('pending'), shown.filter((line) => !inThread.includes(line)));
   renderList(pendingInThread, inThread);
-  const lost = texts.filter((line) => NOTICES[line.code ?? ''] && !line.files && !hasLeftThread(line)); // the others need a look each
+  // the others need a look each
+  const lost = texts.filter((line) => NOTICES[line.code ?? ''] && !line.files && !hasLeftThread(line));
   reconcile($('notice'), box.notice ? [box.notice] : [], (code) => code + lost.map((line) => line.id), (code) => renderNotice(code, lost));
   clearTimeout(pendingTimer);
   if (shown.length < texts.length) pendingTimer = setTimeout(render, QUIET_MS);

@@ -244,7 +244,8 @@ export function showFromDirectory(title, show) {
   dialog(title, part);
   const isShown = thisDialog();
   let typed = '';
-  $('dialog-title').onkeydown = ({ key, ctrlKey, metaKey }) => { // it has the focus
+  // it has the focus
+  $('dialog-title').onkeydown = ({ key, ctrlKey, metaKey }) => {
     if (key === 'Backspace') typed = typed.slice(0, -1);
     else if (key.length === 1 && !ctrlKey && !metaKey) typed += key;
   };
@@ -262,7 +263,8 @@ export function showFromDirectory(title, show) {
 /** showPerson opens a person's card. @param {string} name */
 export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loaded.showCard(name));
 
-on('returning', () => knowsLevel7() && queueMicrotask(() => askAhead({ listPeople: {} }))); // last, as nothing waits for this long answer
+// last, as nothing waits for this long answer
+on('returning', () => knowsLevel7() && queueMicrotask(() => askAhead({ listPeople: {} })));
 on('online', () => {
   if (knowsLevel7()) reading ??= readDirectory().catch(() => { reading = null; });
   changed();

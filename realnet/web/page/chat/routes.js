@@ -146,7 +146,8 @@ async function show(c, root, seq) {
   $('app').classList.remove('menu');
   state.open = c;
   const showMessages = () => !stays && timeline.show(c, { seq: root ? undefined : seq, visit });
-  const begun = isFirst && !root && showMessages(); // nothing is cached, so it only asks. The rest is drawn until the answer comes
+  // nothing is cached, so it only asks. The rest is drawn until the answer comes
+  const begun = isFirst && !root && showMessages();
   if (!root) hideThread();
   renderTitle(c);
   if (!stays) composer.show(c);
@@ -186,7 +187,8 @@ function renderTitle(c) {
 
 on('returning', () => {
   const [, id, root, seq] = Array.from(address().match(CONVERSATION) ?? [], Number);
-  if (root) threading().catch(() => {}); // find tries again
+  // find tries again
+  if (root) threading().catch(() => {});
   else if (seq) askAhead(messageQuery(id, seq));
   if (id || !address()) askForFirstMessages(id || Number(stored('open')), root, seq || undefined);
 });

@@ -59,7 +59,8 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     notice: m.notice && body !== '',
     absent: !body && whyNoText(m, several),
     files: filesOf(m),
-    fromServers: !author && c.name === '#parley', // a warning, or its end. Elsewhere it is an imported message without an author
+    // a warning, or its end. Elsewhere it is an imported message without an author
+    fromServers: !author && c.name === '#parley',
     follows: author > 0 && !program && continues && !isNew && !refers && !pinnedBy,
     edited: m.edited > 0,
     mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
@@ -118,7 +119,8 @@ export function renderRow(row, id, act) {
   message.dataset.seq = `${row.seq}`;
   if (row.notice) {
     fill(message, renderPin(row), el('p.notice', el('b', nameOf(name)), ' ', renderNotice(body), ' ', time), attached);
-    const actions = row.actions.filter((action) => action === 'report' || action === 'remove'); // a topic is somebody's text
+    // a topic is somebody's text
+    const actions = row.actions.filter((action) => action === 'report' || action === 'remove');
     if (actions.length > 0 && /^(set|renamed) /.test(body)) offerActions(message, { ...row, actions }, act);
   } else {
     const isWarning = fromServers && !body.startsWith('Resolved');
@@ -162,7 +164,8 @@ function renderFolded(row, id, act) {
     if (folds) toggle.scrollIntoView({ block: 'nearest' });
     else act('unfold');
   };
-  body.addEventListener('focusin', () => body.matches('.folded:has(:focus-visible)') && toggle.click()); // Tab has reached a link
+  // Tab has reached a link
+  body.addEventListener('focusin', () => body.matches('.folded:has(:focus-visible)') && toggle.click());
   draw();
   return [body, el('div.fold', toggle)];
 }

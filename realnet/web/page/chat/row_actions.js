@@ -121,7 +121,8 @@ export function offerActions(message, row, act) {
   message.addEventListener('focusin', draw);
   message.onpointerenter = draw;
   message.onpointerdown = () => { hadKeyboard = hasKeyboard(); };
-  message.onclick = (event) => { // the tap that puts a keyboard away does nothing else
+  // the tap that puts a keyboard away does nothing else
+  message.onclick = (event) => {
     const isControl = /** @type {Element} */ (event.target).closest('a[href], button, .avatar');
     if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && row.actions.length > 0) showSheet(row, act);
   };

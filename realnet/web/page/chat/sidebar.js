@@ -99,7 +99,8 @@ function renderEdges() {
   const beyond = { above: [], below: [] };
   for (const row of /** @type {NodeListOf<HTMLElement>} */ (list.querySelectorAll('.waits'))) {
     const box = row.getBoundingClientRect();
-    if (box.top + box.height / 4 < top + (beyond.above.length > 0 ? box.height : 0)) beyond.above.unshift(row); // that mark covers a row
+    // that mark covers a row
+    if (box.top + box.height / 4 < top + (beyond.above.length > 0 ? box.height : 0)) beyond.above.unshift(row);
     if (box.bottom - box.height / 4 > bottom) beyond.below.push(row);
   }
   for (const [edge, rows] of Object.entries(beyond)) {
@@ -125,7 +126,8 @@ async function drawIcon(mark) {
   const canvas = el('canvas', { width: 64, height: 64 });
   const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
   const logo = /** @type {HTMLImageElement} */ ($('logo'));
-  await logo.decode().then(() => pen.drawImage(logo, 0, 0, 64, 64), () => {}); // the dot alone is a sign too
+  // the dot alone is a sign too
+  await logo.decode().then(() => pen.drawImage(logo, 0, 0, 64, 64), () => {});
   Object.assign(pen, { fillStyle: mark === 'personal' ? '#e0301e' : '#f2b632', strokeStyle: '#fff', lineWidth: 4 });
   pen.arc(46, 18, mark === 'personal' ? 16 : 12, 0, 2 * Math.PI);
   pen.fill();

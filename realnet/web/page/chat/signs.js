@@ -87,7 +87,8 @@ function signOf(c, withNews, facts) {
   const closed = choiceOf(`closed:${c.id}`) === `${c.last}`;
   return {
     c, open, muted, unread, mentions, added, waits, drafts, total, root,
-    personal: (alerts || (isRoom ? 'mentions' : 'all')) === 'all' ? total : personal, // what notifies, unless c is muted
+    // what notifies, unless c is muted
+    personal: (alerts || (isRoom ? 'mentions' : 'all')) === 'all' ? total : personal,
     threads: threads.map((t) => ({ root: t.root, n: t.n, inList: showsReplies || t.mentioned })),
     starred: Boolean(choiceOf(`star:${c.id}`)),
     listed: open || waits || drafts.length > 0 || !(closed || choiceOf('only-unread')),

@@ -32,7 +32,8 @@ export function renderText(text) {
   let aligns = [];
   for (const line of lines) {
     const { kind, marker, spans } = line;
-    if (line.aligns) body.append(el('section.table', { tabIndex: 0 }, el('table', { dir: directionOf(spans) }))); // keys can scroll it
+    // keys can scroll it
+    if (line.aligns) body.append(el('section.table', { tabIndex: 0 }, el('table', { dir: directionOf(spans) })));
     if (kind === 'row') body.lastElementChild?.firstElementChild?.append(renderCells(line, aligns = line.aligns ?? aligns));
     if (kind === 'heading') body.append(el('h3', { className: `h${marker.length}`, dir: directionOf(spans) }, spans.map(styled)));
     if (kind === 'row' || kind === 'heading') continue;

@@ -109,7 +109,8 @@ export class Timeline {
     }
     if (!state.online) this.#openFromCache();
     let span = v.opening && await this.#fetchAround(wanted);
-    if (span && this.#view === v && this.#wanted() < Math.min(wanted, span.from)) span = await this.#fetchAround(this.#wanted()); // a thread's mark comes with its page
+    // a thread's mark comes with its page
+    if (span && this.#view === v && this.#wanted() < Math.min(wanted, span.from)) span = await this.#fetchAround(this.#wanted());
     if (span && this.#view === v && v.opening) this.#present(span);
   }
 
@@ -147,7 +148,8 @@ export class Timeline {
     v.span = span;
     this.#merge(span);
     if (place && this.held(place.seq)?.time === place.time) this.#scroller.goTo(place);
-    else if (place && state.online) return void this.#open(this.#conversation); // after a restore, another message may have the number
+    // after a restore, another message may have the number
+    else if (place && state.online) return void this.#open(this.#conversation);
     else this.#center(seq);
     v.place = this.#scroller.currentPlace();
     this.#scrolled();
@@ -226,7 +228,8 @@ export class Timeline {
   /** @param {Range} range */
   async #fetch(range) {
     const { id, gone } = this.#conversation;
-    const mayAsk = (state.online && id && !gone) || await this.#isConnected(); // without await, the query leaves before the caller draws
+    // without await, the query leaves before the caller draws
+    const mayAsk = (state.online && id && !gone) || await this.#isConnected();
     return mayAsk ? fetchSpan(this.#conversation, this.#root, range) : null;
   }
 
@@ -251,7 +254,8 @@ export class Timeline {
     while (range.before && this.#scroller.isFlicked()) await sleep(50); // rows above the screen need a new scrollTop
     const page = this.#view === v && await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => { v.loading = false; });
     if (this.#view !== v || !page || page.to < page.from) return;
-    if (range.before && this.#scroller.isFlicked()) return void this.#extend(); // a page that waited could miss an erasure
+    // a page that waited could miss an erasure
+    if (range.before && this.#scroller.isFlicked()) return void this.#extend();
     if (range.after !== undefined && page.messages.length > 5) v.atEnd = false; // they would scroll by unseen
     this.#merge(page);
     this.#extend();
@@ -278,7 +282,8 @@ export class Timeline {
 
   #render() {
     const [c, root, v] = [this.#conversation, this.#root, this.#view];
-    if (v.opening || this.#list.contains(document.fullscreenElement)) return; // a video would leave the full screen with its row
+    // a video would leave the full screen with its row
+    if (v.opening || this.#list.contains(document.fullscreenElement)) return;
     const rows = describeRows(c, root, v, (m) => ({ quoted: this.#quotedBy(m), linked: this.#linked.of(m.body) }));
     this.#scroller.keepStill(() => {
       reconcile(this.#list, rows, (row) => JSON.stringify(row), (row) => (typeof row === 'string'
@@ -328,7 +333,8 @@ export class Timeline {
     if (!m) return;
     if (action === 'markUnread') return this.#markUnread(m);
     if (action === 'copyLink') return copyLink(this.#root ? linkToThread(m.conversation, this.#root, seq) : linkTo(m.conversation, seq));
-    if (action === 'unfold') this.#view.atEnd = false; // the reader goes on where the text was cut
+    // the reader goes on where the text was cut
+    if (action === 'unfold') this.#view.atEnd = false;
     else this.composer?.compose(action, m);
   }
 
@@ -407,9 +413,11 @@ export class Timeline {
   /** blank is for erased accounts, whose messages get no events. @param {IsErased} isErased */
   #blank(isErased) {
     const v = this.#view;
-    if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place); // an older answer may wait
+    // an older answer may wait
+    if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place);
     for (const m of [...v.span.messages, ...v.edits.values(), v.span.root]) {
-      if (m && isErased(m)) v.edits.set(m.seq, { ...m, body: '', files: [], authorErased: true, edited: m.edited + 1 }); // until refresh has it
+      // until refresh has it
+      if (m && isErased(m)) v.edits.set(m.seq, { ...m, body: '', files: [], authorErased: true, edited: m.edited + 1 });
     }
     v.quotes.clear();
     this.#merge(v.span);
@@ -421,7 +429,8 @@ export class Timeline {
     const v = this.#view;
     const was = this.#conversation;
     const hasExpired = c.first > was.first && c.first === c.erased + 1; // the user goes on reading
-    if (c.first !== was.first && !hasExpired) return this.#open(c); // a private room was left or joined again, or shares its history
+    // a private room was left or joined again, or shares its history
+    if (c.first !== was.first && !hasExpired) return this.#open(c);
     this.#conversation = c;
     if (hasExpired) {
       if (v.opening) return this.#open(c, v.opening.seq, v.opening.place);
@@ -431,7 +440,8 @@ export class Timeline {
     }
     this.#markChanged();
     if (this.#changeTimer) return;
-    this.#changeTimer = setTimeout(() => { // the feed usually brings the message first
+    // the feed usually brings the message first
+    this.#changeTimer = setTimeout(() => {
       this.#changeTimer = 0;
       if (!this.#view.loading) this.#renderSoon();
       this.#extend();

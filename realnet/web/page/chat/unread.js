@@ -9,7 +9,8 @@
 /** @typedef {{read: number, unread: number}} Mark as the servers have it */
 /** @typedef {Pick<Received.Message, 'conversation' | 'seq' | 'index' | 'replyTo' | 'placement'>} Mention */
 
-export const EXACT = 50; // Up to so many unread messages are all fetched. Of more, the page only needs one that has a text.
+// Up to so many unread messages are all fetched. Of more, the page only needs one that has a text.
+export const EXACT = 50;
 const MAX_KNOWN = 1000; // of one stream
 const THREAD_COUNTS = 32; // servers count no more replies
 const MENTION_PAGES = 5;
@@ -40,7 +41,8 @@ export class Unread {
 
   /** @param {Stream} stream @param {Received.Message} m */
   #note({ known }, { seq, unsent, placement }) {
-    known.set(seq, { seq, hasText: !unsent && known.get(seq)?.hasText !== false, inBoth: placement === 'PLACEMENT_BOTH' }); // m may be an older copy
+    // m may be an older copy
+    known.set(seq, { seq, hasText: !unsent && known.get(seq)?.hasText !== false, inBoth: placement === 'PLACEMENT_BOTH' });
   }
 
   /** pushed takes a new or changed message from the feed. @param {Received.Message} m @param {number} me */
@@ -89,13 +91,16 @@ export class Unread {
     if (mark.read < stream.from || mark.read > stream.to) stream.to = mark.read;
     stream.from = mark.read;
     const atMost = root && mark.unread >= THREAD_COUNTS ? Infinity : Math.min(mark.unread, MAX_KNOWN);
-    while (stream.to < last && stream === this.#stream(c.id, root)) { // forget replaces it
+    // forget replaces it
+    while (stream.to < last && stream === this.#stream(c.id, root)) {
       const { known, waiting } = this.count(c, root, mark);
-      const mayBeCapped = root && mark.unread > 0 && waiting.length === 0; // the user's own replies are among those that servers count
+      // the user's own replies are among those that servers count
+      const mayBeCapped = root && mark.unread > 0 && waiting.length === 0;
       if ((known >= atMost && !mayBeCapped) || (atMost > EXACT && waiting.length > 0)) return;
       const limit = mark.unread > EXACT && !known ? 1 : EXACT;
       const reply = await ask({ history: { conversation: c.id, after: stream.to, limit, ...root ? { root } : { withoutReplies: true } } }).catch(() => null);
-      const page = reply?.thread.messages.filter((m) => m.seq > stream.to) ?? []; // after a refusal, the servers' count stands
+      // after a refusal, the servers' count stands
+      const page = reply?.thread.messages.filter((m) => m.seq > stream.to) ?? [];
       for (const m of page) if (m.author !== me) this.#note(stream, m);
       stream.to = (reply?.thread.more && page.at(-1)?.seq) || last;
     }

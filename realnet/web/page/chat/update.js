@@ -9,7 +9,8 @@ import { firstScreen, on, sleep, state } from '../lib/state.js';
 import { unsentTexts } from '../net/sender.js';
 import './installed.js';
 
-const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker); // some private windows have none
+// some private windows have none
+const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
 const fromServer = !workers?.controller; // how the page was loaded. A worker may claim the tab later
 
 await Start.running; // until then start.js is in charge
@@ -20,7 +21,8 @@ const MIN_PAUSE_MS = 60000;
 const MAX_PAUSE_MS = 60 * 60000;
 const STALE_MS = 15 * 60000; // a tab that is shown or hidden checks if its last check is so old
 const RECHECK_MS = 10000; // while the server has another version
-const GOING_BACK_MS = 5 * 60000; // an earlier version must last this long: a proxy may just have chosen a server that is not upgraded yet
+// an earlier version must last this long: a proxy may just have chosen a server that is not upgraded yet
+const GOING_BACK_MS = 5 * 60000;
 const IDLE_MS = 10000;
 
 /** @type {{createScriptURL(asked: string): string}} */
@@ -69,9 +71,11 @@ async function keep(page, replace) {
     return caches.delete(Start.CACHE); // the disk is full; what is kept would hide the new version
   }
   if (before === page.version && kept.includes('/icon.svg')) return;
-  const unused = kept.filter((path) => path.startsWith('/v/') && ![page.version, before].includes(path.split('/')[2])); // a tab may be loading before
+  // a tab may be loading before
+  const unused = kept.filter((path) => path.startsWith('/v/') && ![page.version, before].includes(path.split('/')[2]));
   await Promise.all(unused.map((path) => cache.delete(path, { ignoreVary: true })));
-  await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {}); // the next check tries again
+  // the next check tries again
+  await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {});
 }
 
 // forget is for a server of 0.2, whose page would never replace the kept one. A proxy's own page looks the same, so a worker that may
@@ -141,7 +145,8 @@ function checkSoon() {
 
 async function follow() {
   if (!fromServer) await firstScreen;
-  if (expected !== null && expected !== Start.version) await sleep(MIN_PAUSE_MS); // the reload has brought another version: no loop
+  // the reload has brought another version: no loop
+  if (expected !== null && expected !== Start.version) await sleep(MIN_PAUSE_MS);
   for (let opened = expected === null; ; opened = false) {
     const woken = new Promise((resolve) => { wake = () => resolve(null); });
     checkedAt = Date.now();

@@ -137,7 +137,8 @@ on('seen', (replies) => {
   const mentions = sum(fresh, (m) => unread.mentions.some(({ index }) => index === m.index));
   const last = fresh.at(-1);
   if (!c || !last || inBoth + mentions === 0 || inBoth < unreadIn(c) || mentions < c.mentions) return;
-  run({ markRead: { in: { id: c.id }, seq: last.seq } }, null, aboutMessage(last)).catch(() => {}); // at worst the sign stays
+  // at worst the sign stays
+  run({ markRead: { in: { id: c.id }, seq: last.seq } }, null, aboutMessage(last)).catch(() => {});
 });
 
 on('listed', () => {

@@ -142,7 +142,8 @@ export function checkbox(label, name, properties = {}) {
 export function typeInto(input, text, start = input.selectionStart, end = input.selectionEnd) {
   input.focus();
   input.setSelectionRange(start, end);
-  if (text.split('\n').length < 200 && document.execCommand('insertText', false, text)) return; // it takes a layout for each line
+  // it takes a layout for each line
+  if (text.split('\n').length < 200 && document.execCommand('insertText', false, text)) return;
   input.setRangeText(text, start, end, 'end');
   input.dispatchEvent(new Event('input', { bubbles: true }));
 }

@@ -13,7 +13,8 @@ export function watchFlicks(list) {
   // eslint-disable-next-line safari/scripts -- Safari on iOS has it
   list.addEventListener('touchstart', ({ target }) => {
     isHeld = true;
-    for (const type of ['touchend', 'touchcancel']) target?.addEventListener(type, lifted); // the target may have left the list by then
+    // the target may have left the list by then
+    for (const type of ['touchend', 'touchcancel']) target?.addEventListener(type, lifted);
   }, { passive: true });
   return () => isHeld || (isTouchScreen() && performance.now() - movedAt < REST_MS);
 }

@@ -276,7 +276,8 @@ async function callOrTake(query) {
 export function send(frame) {
   const text = JSON.stringify(frame, (key, value) => {
     if (typeof value !== 'string') return value;
-    return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.replace(/\p{Surrogate}/gu, '\ufffd'); // servers refuse half a pair
+    // servers refuse half a pair
+    return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.replace(/\p{Surrogate}/gu, '\ufffd');
   });
   socket?.send(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (string) => string.replaceAll('{', '\\u007b')));
 }
@@ -285,14 +286,16 @@ export function send(frame) {
 function receive({ error, hello, servers, address, attached = [], pushes = [], replies = [], closings = [] }) {
   if (error) return drop(`The connection has ended: ${error}.`);
   if (hello && hello.epoch !== state.hello.epoch) {
-    if (Outbox.supersedes(hello.epoch, state.hello, Date.now())) return location.reload(); // nothing on the screen can be relied on
+    // nothing on the screen can be relied on
+    if (Outbox.supersedes(hello.epoch, state.hello, Date.now())) return location.reload();
     return drop('This server is from before the cluster was restored.');
   }
   const was = state.hello;
   if (hello) state.hello = hello;
   if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
   if (state.hello.policy.teamName !== was.policy.teamName) emit('renamed');
-  if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open); // its messages have other actions
+  // its messages have other actions
+  if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open);
   if (servers) learnServers(servers);
   own = address || own;
   held?.push({ attached: attached.splice(0), pushes: pushes.splice(0), closings: closings.splice(0) });
@@ -338,11 +341,13 @@ function takePushes(pushes) {
     if (n !== ++feed.n) return drop('The server has skipped an event.');
     if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
-    if (!push.room || !push.message) mayWait = 0; // an author waits for the mark, or a notice would be shown again after a reload
+    // an author waits for the mark, or a notice would be shown again after a reload
+    if (!push.room || !push.message) mayWait = 0;
     if (marks.size === 100) acknowledge(marks); // more do not fit into a frame
   }
   if (feed.n - feed.acked > mayWait) acknowledge(marks);
-  else if (settled && feed.n > feed.acked) setTimeout(() => acknowledge(), ACK_MS * (1 + Math.random())); // not all members at once
+  // not all members at once
+  else if (settled && feed.n > feed.acked) setTimeout(() => acknowledge(), ACK_MS * (1 + Math.random()));
 }
 
 /** @param {Map<number, number>} marks how far the page has each direct conversation; it is emptied */
@@ -360,7 +365,8 @@ addEventListener('pagehide', () => acknowledge());
  */
 export function call(fields) {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
-  if (!knowsLevel7() && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER); // version 0.2 would ignore these
+  // version 0.2 would ignore these
+  if (!knowsLevel7() && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER);
   return new Promise((resolve) => {
     const id = ++lastID;
     const late = setTimeout(abandon, ANSWER_MS, NO_ANSWER);

@@ -186,7 +186,8 @@ export function answered(search, address, answer, asked, now) {
   if (search.all.every((c) => c.tries === 0)) for (const c of search.all) if (!c.answered) c.due = now;
   if (!answer) return;
   const { memory, home } = search;
-  const atHome = hostOf(address) === hostOf(home) && !memory.outdated.includes(hostOf(home)); // other pages change this cookie, too
+  // other pages change this cookie, too
+  const atHome = hostOf(address) === hostOf(home) && !memory.outdated.includes(hostOf(home));
   const found = { address, answer, tripMs: now - asked, ready: isReady(answer), trusted: atHome || (answer.device ?? '') === memory.device };
   if (!search.best || rank(found, memory) > rank(search.best, memory)) search.best = found;
 }

@@ -49,7 +49,8 @@ const Outbox = (() => {
       epoch: 0, // of the cluster; a restore changes it
       left: 0, // the epoch before
       falseEpoch: false, // it lay in the future when the box first met it
-      anchor: /** @type {Anchor | null} */ (null), // every attempt shows it, and a cluster that went back in time refuses it
+      // every attempt shows it, and a cluster that went back in time refuses it
+      anchor: /** @type {Anchor | null} */ (null),
       nextAnchor: /** @type {Anchor | null} */ (null), // takes its place once it has been accepted
       checked: /** @type {string[]} */ ([]), // the last connections on which the anchor was accepted
       rollbacks: 0, // how often it was refused

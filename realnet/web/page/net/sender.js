@@ -32,7 +32,8 @@ function openDatabase() {
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {
       const db = opening.result;
-      db.onclose = db.onversionchange = () => { // the storage is being cleared
+      // the storage is being cleared
+      db.onclose = db.onversionchange = () => {
         db.close();
         database = null;
       };
@@ -123,7 +124,8 @@ export function startSender() {
   const connected = () => update((box) => Outbox.connected(box, session(), Date.now()));
   tabs.onmessage = (event) => heard(event.data);
   on('online', connected);
-  on('wentBack', () => setNotice('E_WENT_BACK').finally(() => location.reload())); // nothing on the screen can be relied on
+  // nothing on the screen can be relied on
+  on('wentBack', () => setNotice('E_WENT_BACK').finally(() => location.reload()));
   return connected();
 }
 

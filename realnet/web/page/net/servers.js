@@ -104,7 +104,8 @@ async function runSearch(search, signal) {
   for (let now = search.began; now < searchEnd(search) && !signal?.aborted; now = performance.now()) {
     for (const address of toAsk(search, now)) {
       askSession(address, over.signal).then(({ answer, tookMs }) => {
-        answered(search, address, answer?.hello ? answer : null, performance.now() - tookMs, performance.now()); // a proxy's error may be JSON, too
+        // a proxy's error may be JSON, too
+        answered(search, address, answer?.hello ? answer : null, performance.now() - tookMs, performance.now());
         wake();
       });
     }
@@ -125,7 +126,8 @@ export async function findServer(leaving, signal) {
   const before = recall();
   const found = await runSearch(newSearch(before, home, current.address, leaving, performance.now()), signal);
   if (!found) return null;
-  if (recall().device !== before.device) return findServer(leaving, signal); // the answer may be from before another tab signed in
+  // the answer may be from before another tab signed in
+  if (recall().device !== before.device) return findServer(leaving, signal);
   current = found;
   remember((memory) => learn(memory, home, found));
   if (!recall().device || (found.trusted && !found.answer.code)) updateCookies();

@@ -65,7 +65,8 @@ export async function showSection(name, signal) {
   const body = el('div.parts', { ariaBusy: 'true' }, content);
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
-  erasing().then(({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge), () => {}); // the section has the number too
+  // the section has the number too
+  erasing().then(({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge), () => {});
   sheet.ariaLabel = chosen.title;
   fill(sheet, el('h2.unseen', chosen.title), problem, body).scrollTop = 0;
 

@@ -49,7 +49,8 @@ export function showInvite() {
   dialog('Invite people', form(fields, 'Create a link', async ({ uses, days, role }) => {
     const isShown = thisDialog();
     const { code, hash } = await drawCode();
-    const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' }; // a server of version 0.2 does not know the field guest
+    // a server of version 0.2 does not know the field guest
+    const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' };
     await runNow({ createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights } }).catch((error) => {
       throw error.code === 'E_REGISTRATION_CLOSED' ? new Error(`${error.message} Change that under Administration, Settings.`) : error;
     });

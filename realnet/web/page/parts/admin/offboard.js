@@ -40,7 +40,8 @@ async function renderBotHooks(b) {
   const items = [];
   for (const [i, name] of bots.entries()) {
     const bot = await tryBelongings(name);
-    if (!bot) { // the others are not asked, so that timeouts do not add up
+    // the others are not asked, so that timeouts do not add up
+    if (!bot) {
       items.push(`Those of ${bots.slice(i).join(', ')} could not be listed.`);
       break;
     }
@@ -83,7 +84,8 @@ async function showDone(b, did, isShown) {
     botHooks,
     part('Rooms that only these bots own', b.rooms.filter((r) => r.owners.length > 0 && r.owners.every((name) => b.bots.includes(name))).map((r) => renderRoom(r, '')),
       'To hand them to a person, offboard the bots too.'),
-    b.suspended && !b.admin && b.hooks.length === 0 // the answer to the first attempt may have been lost
+    // the answer to the first attempt may have been lost
+    b.suspended && !b.admin && b.hooks.length === 0
       && el('p.hint', `If ${b.name} was offboarded before, bots may still need new tokens, and webhooks new URLs. See Accounts and Webhooks.`),
     el('div.buttons', button('Done', closeDialog, '.primary')));
 }

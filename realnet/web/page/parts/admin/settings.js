@@ -139,7 +139,8 @@ function showSetting(s) {
   if (s.fixed) return dialog(s.title, text, el('p', el('b', s.shown)), hint);
   return formDialog(s.title, [text, renderField(s), hint], 'Save', async (values) => {
     const typed = values.value.trim();
-    const value = s.range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed; // as the page writes numbers
+    // as the page writes numbers
+    const value = s.range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
     await runNow({ set: { name: s.name, value } }).catch((error) => {
       if (error.code === 'E_NO_PROVIDER') throw new Error('An operator must run parleyd sso set first.');
       if (error.code === 'E_LINK_NEEDED') throw new Error('Link your own account first, under Settings and Signing in.');

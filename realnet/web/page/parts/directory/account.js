@@ -120,7 +120,8 @@ async function signOut() {
  */
 async function leave(command, goOn = () => location.replace('/')) {
   await Promise.race([command, ended]);
-  await Promise.race([notifying().then((loaded) => loaded.forgetDevice()).catch(() => {}), sleep(3000)]); // else the sign-in form does it
+  // else the sign-in form does it
+  await Promise.race([notifying().then((loaded) => loaded.forgetDevice()).catch(() => {}), sleep(3000)]);
   await request('DELETE', '/api/session');
   await forgetOutbox().catch(() => {}); // the drafts must go anyway
   forgetDrafts();

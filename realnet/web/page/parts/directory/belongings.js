@@ -15,7 +15,8 @@ const list = (names) => names.slice(0, MOST_NAMES).join(', ') + (names.length > 
 /** tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it. @param {string} name */
 export async function tryBelongings(name) {
   if (state.hello.level < 8) return undefined;
-  const [reply] = await Promise.all([askNow({ listBelongings: { name } }).catch(() => undefined), state.online && !personOf(name)?.bot && refreshPolicy()]); // for stepsElsewhere
+  // for stepsElsewhere
+  const [reply] = await Promise.all([askNow({ listBelongings: { name } }).catch(() => undefined), state.online && !personOf(name)?.bot && refreshPolicy()]);
   return reply?.belongings;
 }
 

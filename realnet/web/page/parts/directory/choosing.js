@@ -78,7 +78,8 @@ export function chooseRecipients() {
     if (name && isOther(name) && !chosen.has(name)) toggle(name);
   }
 
-  list.input.addEventListener('beforeinput', (event) => { // the keyboards of phones name no keys
+  // the keyboards of phones name no keys
+  list.input.addEventListener('beforeinput', (event) => {
     if (event.data !== ',' || !knowsLevel7()) return;
     event.preventDefault();
     tickFirst();

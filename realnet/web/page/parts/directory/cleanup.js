@@ -41,7 +41,8 @@ export function cleanRooms() {
   const fields = [
     el('p.hint', 'People whom the account has added, and who have written nothing there, are taken out. ',
       hasLevel8() ? 'Private rooms keep their members, and groups stay open. For a colleague who leaves, use Offboard under Accounts.' : 'This cannot be undone.'),
-    field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'), // no name would mean other rooms
+    // no name would mean other rooms
+    field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'),
     hasLevel8() && checkbox('It is spam: also close groups, and take people out of private rooms. They lose the history for good', 'spam'),
   ];
   formDialog('Archive all rooms of an account', fields, 'Archive', async ({ name, spam }) => {

@@ -9,7 +9,8 @@ import { listed } from '../../chat/text.js';
 /** @param {() => Promise<string>} find */
 function later(find) {
   const node = el('b', { role: 'status' });
-  if (state.hello.levelInForce >= 7) find().then((text) => fill(node, text), () => {}); // the change itself reports a lost connection
+  // the change itself reports a lost connection
+  if (state.hello.levelInForce >= 7) find().then((text) => fill(node, text), () => {});
   return node;
 }
 

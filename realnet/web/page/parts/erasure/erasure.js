@@ -44,7 +44,8 @@ async function dropErased() {
   if (conversations.length + rooms.length + accounts.length === 0) return;
   areSummariesStale = true;
   emit('erased', matcher(erased), accounts.length > 0);
-  askAbout(everybody().filter((p) => accounts.includes(p.uid)).map((p) => p.name)).catch(() => {}); // the next refresh does it
+  // the next refresh does it
+  askAbout(everybody().filter((p) => accounts.includes(p.uid)).map((p) => p.name)).catch(() => {});
 }
 
 // The summaries have the first numbers, the retention and the counts. No server pushes them for an erasure.

@@ -57,7 +57,8 @@ function showFile(box, f, m, id) {
   /** @param {Child[]} content */
   function show(...content) {
     const hadFocus = box.contains(document.activeElement);
-    const isSelected = box.closest('article')?.contains(document.activeElement) ?? true; // a report shows files outside a timeline
+    // a report shows files outside a timeline
+    const isSelected = box.closest('article')?.contains(document.activeElement) ?? true;
     /** @type {NodeListOf<HTMLElement>} */
     const controls = fill(box, content).querySelectorAll('a, button, audio, video');
     controls.forEach((node, i) => Object.assign(node, { id: `${id}-${i}`, tabIndex: isSelected ? 0 : -1 }).classList.add('roving'));
@@ -161,7 +162,8 @@ function cover(node, path) {
   };
   node.querySelector('img')?.remove();
   node.append(load());
-  if (image.complete && image.naturalWidth) image.classList.add('arrived'); // the browser has it, so the letter need not flash
+  // the browser has it, so the letter need not flash
+  if (image.complete && image.naturalWidth) image.classList.add('arrived');
 }
 
 /** @param {IsErased} isErased */

@@ -13,7 +13,8 @@ import { chosenServer, findServer } from '../../net/servers.js';
 export const DOWNLOAD = 'M10 3v10M6 9.5l4 4 4-4M4 17h12';
 
 const ATTEMPTS = 3;
-const ANSWER_MS = 60000; // a server may have to fetch the file first. The watch on the socket notices a frozen one much sooner
+// a server may have to fetch the file first. The watch on the socket notices a frozen one much sooner
+const ANSWER_MS = 60000;
 
 /** @type {WeakMap<Element, {path: string, repeated: boolean}>} repeated: it has failed once at a server that has the file */
 const sources = new WeakMap();
@@ -127,7 +128,8 @@ export async function saveFile(file) {
     const share = () => navigator.share({ files: [file] }).catch((/** @type {Error} */ error) => {
       if (error.name !== 'AbortError') throw new Error('This device cannot save the file from here. Open Parley in Safari, and download it there.');
     });
-    return share().catch(() => confirm('The file is ready', el('bdi', file.name), 'Save or share', share, '.primary')); // a tap counts only for a moment
+    // a tap counts only for a moment
+    return share().catch(() => confirm('The file is ready', el('bdi', file.name), 'Save or share', share, '.primary'));
   }
   const href = URL.createObjectURL(file);
   el('a', { href, download: file.name }).click();
@@ -141,7 +143,8 @@ export async function saveFile(file) {
 export function downloadLink(f, ...content) {
   const path = `${f.key}?download`;
   const link = el('a', { href: urlOf(path), download: f.name }, content);
-  link.onpointerenter = link.onfocus = () => { link.href = urlOf(path); }; // for the browser's own menu
+  // for the browser's own menu
+  link.onpointerenter = link.onfocus = () => { link.href = urlOf(path); };
   link.onclick = async (event) => {
     event.preventDefault();
     if (link.ariaBusy) return;

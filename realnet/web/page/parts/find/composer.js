@@ -55,7 +55,8 @@ export class Suggestions {
       this.#open();
     });
     input.addEventListener('compositionend', () => { this.#isComposing = false; });
-    input.addEventListener('beforeinput', (event) => { // the Enter of an on-screen keyboard
+    // the Enter of an on-screen keyboard
+    input.addEventListener('beforeinput', (event) => {
       if (event.inputType === 'insertLineBreak' && event.cancelable && this.#enter()) event.preventDefault();
     });
     input.addEventListener('blur', () => this.close());
@@ -134,7 +135,8 @@ export class Suggestions {
     const exact = names.find((n) => n.fit === EXACT);
     const shown = names.filter((n, i) => n === exact || i < (exact && names.indexOf(exact) >= ROWS ? ROWS - 1 : ROWS));
     const options = shown.map((n) => ({ ...n, href: undefined, unread: 0 }));
-    const likely = /^\d+$| $/.test(begun.part) ? undefined : options.find((o) => !o.weak); // so that Enter sends "fixed in #2" and "thanks @nora "
+    // so that Enter sends "fixed in #2" and "thanks @nora "
+    const likely = /^\d+$| $/.test(begun.part) ? undefined : options.find((o) => !o.weak);
     this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : likely);
   }
 

@@ -91,14 +91,16 @@ export class Directory {
       const { page } = await askNow({ list: { prefix, limit: PAGE } });
       return { items: page.names, more: page.more };
     });
-    this.#ask(this.#answers, 'display names', () => updateDirectory(askNow).then(() => ({ items: [], more: false }))); // no event tells of new ones
+    // no event tells of new ones
+    this.#ask(this.#answers, 'display names', () => updateDirectory(askNow).then(() => ({ items: [], more: false })));
     const partners = new Map(joined().filter((o) => !isRoom(o) && !o.group && isWritable(o)).map((o) => [o.name, o]));
     const members = c && this.#members(c);
     const names = new Set([...accounts, ...everybody().map((p) => p.name), ...partners.keys(), ...members ?? []]);
     return best([...[...names].map((name) => {
       const [partner, isMe, label] = [partners.get(name), name === state.me.name, calledOf(name)];
       const isAbsent = members && !members.has(name);
-      const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT)); // in a text only an account's name is whole
+      // in a text only an account's name is whole
+      const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT));
       return {
         text: `@${name}`, label, icon: () => avatarOf(name, true),
         note: [label !== name && `@${name}`, isMe ? 'you' : isAbsent && 'not in this conversation'].filter(Boolean).join(' · '),
@@ -126,7 +128,8 @@ export class Directory {
       const { listing } = await askNow({ listRooms: { after: before, limit: prefix ? 20 : PAGE } });
       return { items: listing.conversations, more: listing.more };
     });
-    const others = listed.filter((c) => !c.private).map((c) => ({ ...c, member: false })); // the user may have left since
+    // the user may have left since
+    const others = listed.filter((c) => !c.private).map((c) => ({ ...c, member: false }));
     const byID = new Map([...others, ...joined().filter(isRoom)].map((c) => [c.id, c]));
     const rooms = best([...byID.values()].filter((c) => !c.archived).map((c) => roomOption(c, fitOf(typed, c.name.slice(1)))));
     const renamed = rooms.some((room) => room.fit <= BEGINNING) ? undefined : this.#formerly(typed);
@@ -166,8 +169,9 @@ export class Directory {
   #ask(answers, key, fetch) {
     if (!this.#asked.has(key) && state.online) {
       this.#asked.add(key);
+      // a list makes do with what it has
       /** @type {Promise<unknown>} */
-      const asking = fetch().then((page) => answers.set(key, page), () => {}).then(() => { // a list makes do with what it has
+      const asking = fetch().then((page) => answers.set(key, page), () => {}).then(() => {
         this.#pending.delete(asking);
         this.#changed();
       });

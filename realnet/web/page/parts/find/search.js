@@ -31,7 +31,8 @@ let typed = ''; // what newest was made of
 let place = ''; // the conversation to which the checkbox has narrowed it
 /** @type {WeakMap<Element, Received.Message>} by its row in hits */
 const messages = new WeakMap();
-let erasures = 0; // how many the page has heard of. Hits that have waited for their highlights meanwhile are asked for again
+// how many the page has heard of. Hits that have waited for their highlights meanwhile are asked for again
+let erasures = 0;
 
 export const lastWords = () => typed;
 

@@ -129,7 +129,8 @@ async function show(isShown, kind) {
   };
   async function extend() {
     let hits;
-    do ({ hits, next } = await kind.fetch(next)); while (hits.length === 0 && next); // a page has only what the user may read now
+    // a page has only what the user may read now
+    do ({ hits, next } = await kind.fetch(next)); while (hits.length === 0 && next);
     const known = new Set(list.items.map(({ m }) => m.index));
     const added = hits.flatMap((hit) => (hit.message && !known.has(hit.message.index) ? { hit, m: hit.message } : []));
     const hadFocus = more.contains(document.activeElement);

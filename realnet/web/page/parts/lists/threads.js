@@ -61,7 +61,8 @@ class Card {
 
   async load() {
     const mine = ++this.#loads;
-    const reply = await ask({ history: { conversation: this.conversation, root: this.seq, after: this.#after, limit: REPLIES } }).catch(() => null); // it may be erased
+    // it may be erased
+    const reply = await ask({ history: { conversation: this.conversation, root: this.seq, after: this.#after, limit: REPLIES } }).catch(() => null);
     if (mine !== this.#loads) return;
     const all = reply ? threadMessages(reply.thread) : [];
     for (const m of all) takeActivity(m, true);
@@ -182,7 +183,8 @@ export class ThreadsView {
     this.#cards.push(...added);
     this.#isReady = true;
     this.#update();
-    for (const card of added) if (visit === this.#visit) await card.load(); // from the top, so that none is in sight only for a moment
+    // from the top, so that none is in sight only for a moment
+    for (const card of added) if (visit === this.#visit) await card.load();
     if (visit !== this.#visit) return;
     if (this.#end.contains(document.activeElement)) (added[0]?.element.querySelector('a') ?? this.#element).focus();
     fill(this.#end, rest.length > 0 || next ? button('Older ones', () => this.#extend(rest, next))

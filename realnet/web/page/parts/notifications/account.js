@@ -99,7 +99,8 @@ async function carryOver() {
       recount();
     }
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error; // after a refusal the choice stays the browser's, until the next attempt
+    // after a refusal the choice stays the browser's, until the next attempt
+    if (!(error instanceof Refusal)) throw error;
   } finally {
     isCarrying = false;
   }
@@ -136,7 +137,8 @@ function localTime({ zone, offsetMin }) {
   try {
     const [hours, minutes] = date.toLocaleTimeString('en-GB', { timeZone: zone, hourCycle: 'h23' }).split(':').map(Number);
     return ['SunMonTueWedThuFriSat'.indexOf(date.toLocaleDateString('en-US', { timeZone: zone, weekday: 'short' })) / 3, hours * 60 + minutes];
-  } catch { // this browser does not know the zone
+  } catch {
+    // this browser does not know the zone
     date.setTime(date.getTime() + offsetMin * 60000);
     return [date.getUTCDay(), date.getUTCHours() * 60 + date.getUTCMinutes()];
   }

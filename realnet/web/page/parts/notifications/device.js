@@ -130,7 +130,8 @@ async function reconcile(asked, gone) {
   const manager = (wanted ? await inTime(workers.ready, NO_WORKER) : registration)?.pushManager;
   const held = manager && await inTime(manager.getSubscription(), NO_SERVICE);
   if (!manager || (!wanted && !held && !memory().endpoint)) return;
-  const cluster = hasAccountSettings() ? (await askNow({ showNotify: {} })).notify : null; // another tab may just have changed it
+  // another tab may just have changed it
+  const cluster = hasAccountSettings() ? (await askNow({ showNotify: {} })).notify : null;
   if (wanted && cluster) return cluster.off || keepSubscribed(manager, held, cluster, asked, gone);
 
   const isOurs = cluster?.endpoint && [held?.endpoint, memory().endpoint].includes(cluster.endpoint);
@@ -185,7 +186,8 @@ function reconcileSoon() {
   isQueued = true;
   inTurn(async () => {
     isQueued = false;
-    if (state.online) await reconcile(false).catch((error) => state.online && noteFailure(error)); // else the next connection does it
+    // else the next connection does it
+    if (state.online) await reconcile(false).catch((error) => state.online && noteFailure(error));
   });
 }
 
@@ -203,7 +205,8 @@ export async function turnOn() {
     settingsChanged();
     throw new Error('The browser has not allowed notifications.');
   }
-  if (error && error.name !== 'InvalidStateError') noteFailure(error); // that is a subscription with another key, which reconcile replaces
+  // that is a subscription with another key, which reconcile replaces
+  if (error && error.name !== 'InvalidStateError') noteFailure(error);
   else await inTurn(() => reconcile(true).catch(noteFailure));
   if (state.online) await refresh();
 }

@@ -21,7 +21,8 @@ const MAX_CONVERSATIONS = 5; // the others share one notification
 const MAX_SEEN = 1000;
 
 let heard = state.index; // the position in the log up to which the page has looked at new messages, but for the gap
-let gapAfter = state.firstIndex; // where the gap begins; 0: there is none. What came before the page was opened is only counted
+// where the gap begins; 0: there is none. What came before the page was opened is only counted
+let gapAfter = state.firstIndex;
 let isListed = true; // the summaries are those of this connection
 /** @type {Set<number>} the positions of the last messages that the page has looked at */
 const seen = new Set();
@@ -58,7 +59,8 @@ async function worthTelling(c, messages) {
   const doubtful = fresh.filter((m) => levelOf(c) === 'mentions' || m.placement === 'PLACEMENT_THREAD');
   const personal = [...await mentioning(c, doubtful), ...await followed(doubtful)];
   const wanted = fresh.filter((m) => !doubtful.includes(m) || personal.includes(m));
-  const blocked = wanted.length > 0 && isShared(c) ? (await ask({ listBlocked: {} })).page.names : []; // their direct messages do not arrive
+  // their direct messages do not arrive
+  const blocked = wanted.length > 0 && isShared(c) ? (await ask({ listBlocked: {} })).page.names : [];
   await awaitEmoji(wanted.at(-1)?.body ?? '');
   return wanted.filter((m) => !blocked.includes(m.name));
 }
@@ -69,7 +71,8 @@ async function worthTelling(c, messages) {
  */
 async function mentioning(c, messages) {
   const toAll = (/** @type {Message} */ m) => hasBroadcasts() && (broadcastIn(m.body) ?? 'here') !== 'here' && isShared(c);
-  const named = messages.filter((m) => m.author === 0 || toAll(m) || mentions(m.body, state.me.name)); // 0: a warning of the servers
+  // 0: a warning of the servers
+  const named = messages.filter((m) => m.author === 0 || toAll(m) || mentions(m.body, state.me.name));
   const others = messages.filter((m) => !named.includes(m) && hasBroadcasts() && (broadcastIn(m.body) || (m.replyTo && !rootOf(m))));
   const before = (others.at(-1)?.index ?? 0) + 1;
   const reply = others.length > 0 && await ask({ listMessages: { kind: 'LIST_KIND_MENTIONS', before, limit: others.length > 1 ? 100 : 1 } }).catch(() => null);
@@ -106,7 +109,8 @@ function showMessage(m, room) {
  * @param {Conversation} c @param {(m: Message) => boolean} isMissed
  */
 async function tellMissed(c, isMissed) {
-  const reply = await ask({ history: { conversation: c.id, latest: true, limit: LOOK_BACK } }).catch(() => null); // the room may be gone
+  // the room may be gone
+  const reply = await ask({ history: { conversation: c.id, latest: true, limit: LOOK_BACK } }).catch(() => null);
   const missed = reply ? threadMessages(reply.thread).filter((m) => (m.seq > c.read || m.placement === 'PLACEMENT_THREAD') && isMissed(m)) : [];
   const messages = await worthTelling(c, missed);
   const last = messages.at(-1);

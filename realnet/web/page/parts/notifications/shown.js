@@ -52,7 +52,8 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
       close(notification);
     };
   } catch {
-    if (!registration) throw new Error('This browser does not let Parley show notifications. Leave the private window, if this is one.'); // a phone
+    // a phone
+    if (!registration) throw new Error('This browser does not let Parley show notifications. Leave the private window, if this is one.');
     await registration.showNotification(title, { ...options, badge: '/icons/badge.png', data: { account: state.me.uid, link, ...subject } });
   }
   const { conversation, seq = 0 } = subject;
@@ -98,7 +99,8 @@ async function closeAll(matches) {
 async function closeErased() {
   for (const [notification, { conversation, seq }] of hasErasure() ? await allShown() : []) {
     if (!conversation || !seq) continue;
-    const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null); // the room may be deleted
+    // the room may be deleted
+    const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null);
     if (!reply?.thread.messages.some((m) => m.seq === seq && !m.unsent)) close(notification);
   }
 }
@@ -113,7 +115,8 @@ on('seen', (replies) => {
   const unmarked = replies.filter((m) => account && c && rootOf(m) && m.seq > c.read && m.author !== state.me.uid
     && (c.mentions > 0 || m.placement !== 'PLACEMENT_THREAD') && !takeActivity({ conversation: c.id, seq: m.replyTo }).following);
   for (const m of new Map(unmarked.map((reply) => [reply.replyTo, reply])).values()) {
-    run({ markThread: { in: { id: m.conversation }, root: m.replyTo, seq: m.seq } }, null, aboutMessage(m)).catch(() => {}); // at worst it is pushed
+    // at worst it is pushed
+    run({ markThread: { in: { id: m.conversation }, root: m.replyTo, seq: m.seq } }, null, aboutMessage(m)).catch(() => {});
   }
 });
 

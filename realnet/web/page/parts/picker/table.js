@@ -14,7 +14,8 @@ const CATEGORIES = [
   ['Smileys', '😀', '😀'], ['People', '👋', '👋'], ['Animals and nature', '🐵', '🌿'], ['Food and drink', '🍇', '🍔'], ['Travel and places', '🌍', '✈️'],
   ['Activities', '🎃', '⚽'], ['Objects', '👓', '💡'], ['Symbols', '🏧', '🔣'], ['Flags', '🏁', '🏁'],
 ];
-const PARTS = /^[\p{Emoji_Modifier}\p{Regional_Indicator}\u{1f9b0}-\u{1f9b3}]\ufe0f?$/u; // of other emoji: tones, the letters of flags, hair
+// of other emoji: tones, the letters of flags, hair
+const PARTS = /^[\p{Emoji_Modifier}\p{Regional_Indicator}\u{1f9b0}-\u{1f9b3}]\ufe0f?$/u;
 const PERSON = /\p{Emoji_Modifier_Base}/gu;
 const WITHOUT_TONES = /^[👪👯🤼]/u;
 const PICTURE = /^[^\s\p{L}]*[\p{Extended_Pictographic}\p{Regional_Indicator}][^\s\p{L}]*$/u;
@@ -45,7 +46,8 @@ export async function loadCategories() {
   entries.sort((a, b) => collator.compare(a.emoji, b.emoji));
   if (collator.resolvedOptions().collation !== 'emoji') return categories = [{ title: 'All emoji', sign: '😀', entries }];
   categories = CATEGORIES.map(([title, , sign]) => ({ title, sign, entries: [] }));
-  for (const entry of entries) { // what is newer than the browser sorts before or behind all others
+  // what is newer than the browser sorts before or behind all others
+  for (const entry of entries) {
     const i = CATEGORIES.findLastIndex(([, first]) => collator.compare(first, entry.emoji) <= 0);
     const isStray = i < 0 || (i === CATEGORIES.length - 1 && !/^[\p{Regional_Indicator}🏁🚩🎌🏴🏳]/u.test(entry.emoji));
     categories.at(isStray ? -2 : i)?.entries.push(entry);

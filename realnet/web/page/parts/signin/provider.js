@@ -34,7 +34,8 @@ export const providerName = () => state.hello.policy.providerName || 'your compa
 export async function leaveForProvider(purpose) {
   const from = purpose.from ?? location.pathname + location.search + location.hash;
   const { providerPage } = state.hello.policy;
-  if (providerPage && providerPage !== location.origin) { // the provider returns only there, where this origin's storage cannot be read
+  // the provider returns only there, where this origin's storage cannot be read
+  if (providerPage && providerPage !== location.origin) {
     return (theDialog().open ? showDialog : showCard)('Open Parley at its main address', `Signing in with ${providerName()} works only there.`,
       el('p', el('a', { href: providerPage + from }, providerPage)), !theDialog().open && textButton('Back', () => location.reload()));
   }

@@ -74,7 +74,8 @@ function newEnrolment(factors, withCodes) {
     await runFresh({ addFactor: {} }, proof);
     state.me.mustEnrol = false;
     remind();
-    if (withCodes) showRecoveryCodes(enrolment, showWays); // even if the dialog was closed, as this is the only copy
+    // even if the dialog was closed, as this is the only copy
+    if (withCodes) showRecoveryCodes(enrolment, showWays);
     else if (isShown()) showWays();
   } };
   return enrolment;

@@ -82,7 +82,8 @@ export class ThreadPane {
     const [c, root] = [this.#conversation, this.#root];
     if (!root) return;
     const m = this.#timeline.held(root);
-    if (m && rootOf(m)) return location.replace(linkToThread(c.id, rootOf(m), root)); // a reply begins no thread of its own
+    // a reply begins no thread of its own
+    if (m && rootOf(m)) return location.replace(linkToThread(c.id, rootOf(m), root));
     noteRoot(m);
     fill(this.#title, 'Thread ', el('span', audienceOf(c)));
     // In a long thread the root is out of sight, and this line leads to it.

@@ -177,7 +177,8 @@ function eraseInPNG(bytes) {
   const changed = beginning(/^(eXIf|iTXt|tEXt)/).filter(erase);
   if (changed.length + beginning(/^(tEXt|zTXt|iTXt)exif:GPS/).length === 0) return false;
   const copies = beginning(/^(tEXt|zTXt|iTXt)(exif:GPS|Raw profile type (exif|APP1|iptc|8bim|xmp))/);
-  for (const chunk of copies) chunk.fill(0).set(new TextEncoder().encode('skIp')); // a private type, which readers pass over
+  // a private type, which readers pass over
+  for (const chunk of copies) chunk.fill(0).set(new TextEncoder().encode('skIp'));
   for (const chunk of [...changed, ...copies]) view.setUint32(chunk.byteOffset + chunk.length, crc32(chunk));
   return true;
 }

@@ -113,5 +113,6 @@ async function sweep() {
 export function resume() {
   on('outbox', follow);
   for (const f of inDrafts()) uploadOf(f).start();
-  return sweep().catch(() => {}); // it reads the box, and so calls follow. If the storage fails, the offer to reload says so
+  // it reads the box, and so calls follow. If the storage fails, the offer to reload says so
+  return sweep().catch(() => {});
 }

@@ -28,7 +28,8 @@ const listeners = [];
 export const onUploads = (listener) => listeners.push(listener);
 
 function changed() {
-  document.body.classList.toggle('uploading', [...uploads.values()].some((u) => u.isAtRisk() || u.status.phase === 'sending')); // for chat/update.js
+  // for chat/update.js
+  document.body.classList.toggle('uploading', [...uploads.values()].some((u) => u.isAtRisk() || u.status.phase === 'sending'));
   for (const listener of listeners) listener();
 }
 
@@ -81,8 +82,8 @@ export async function runOnFile(verb, { file, history }) {
   return run(verb === 'dropFile' ? { dropFile: named } : { setPhoto: named }, null, aboutMessage({ index: named.file }));
 }
 
-/** @param {Uploaded} uploaded */
-export const dropFile = (uploaded) => runOnFile('dropFile', uploaded).catch(() => {}); // it may have expired, or a message may name it
+/** dropFile may fail: the file may have expired, or a message may name it. @param {Uploaded} uploaded */
+export const dropFile = (uploaded) => runOnFile('dropFile', uploaded).catch(() => {});
 
 class Upload {
   /** @type {Status} */

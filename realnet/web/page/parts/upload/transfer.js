@@ -7,7 +7,8 @@ import { chosenServer, findServer } from '../../net/servers.js';
 /** @typedef {{code: string, label?: string, why?: string}} Refused */
 /** @typedef {{signal?: AbortSignal, onprogress?(fraction: number): void, onwait?(why: string): void}} Watcher */
 
-const LEFT_MS = 2000; // so long a server may be silent once the page's socket has left it. A slow line also makes the socket leave
+// so long a server may be silent once the page's socket has left it. A slow line also makes the socket leave
+const LEFT_MS = 2000;
 const SILENT_MS = 60000; // and so long otherwise
 const BYTES_PER_MS = 1000; // after the last byte the servers copy the file, and get more time for that
 const MAX_BREAKS = 5; // in a row, while the socket stays connected. Then it is not a server that has failed
@@ -57,7 +58,8 @@ function post(address, path, body, tries, { signal, onprogress }) {
     const patience = (hasLeft ? LEFT_MS : SILENT_MS) + Number(isWhole) * (body?.size ?? 0) / BYTES_PER_MS;
     if (performance.now() - heard > patience * 2 ** Math.min(tries, 4)) request.abort();
   }, 500);
-  const cancel = () => isWhole || request.abort(); // a whole file is stored anyway, and only its id lets the page remove it
+  // a whole file is stored anyway, and only its id lets the page remove it
+  const cancel = () => isWhole || request.abort();
   signal?.addEventListener('abort', cancel);
   if (body) {
     request.upload.onprogress = ({ loaded }) => {
@@ -73,7 +75,8 @@ function post(address, path, body, tries, { signal, onprogress }) {
     };
     request.open('POST', address + path);
     Object.assign(request, { withCredentials: true, responseType: 'json' });
-    request.send(body?.slice()); // without a type: servers go by the bytes, and allow no such header from another server's page
+    // without a type: servers go by the bytes, and allow no such header from another server's page
+    request.send(body?.slice());
   });
 }
 
@@ -118,6 +121,7 @@ export async function transfer(blob, name, key, watcher) {
     const isBreak = status !== 503 && state.online && state.connection === connection;
     breaks = isBreak ? breaks + 1 : 0;
     if (breaks === MAX_BREAKS) throw new Error('The upload keeps breaking off. The connection may be too slow, or a proxy may limit the size of a file.');
-    if (tries % 2 === 1 && state.online && state.connection === connection) await findServer(true, signal); // this one chats, but takes no file
+    // this one chats, but takes no file
+    if (tries % 2 === 1 && state.online && state.connection === connection) await findServer(true, signal);
   }
 }

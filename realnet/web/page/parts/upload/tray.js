@@ -143,7 +143,8 @@ export class Tray {
     if (files.length === 0 || !this.#mayAdd()) return;
     const [c, root] = [this.#conversation, this.#root];
     this.#composer.offerFocus();
-    if (state.online && files.some(isTooLarge)) { // an operator may have raised the limit since the page connected
+    // an operator may have raised the limit since the page connected
+    if (state.online && files.some(isTooLarge)) {
       const session = await request('GET', '/api/session').catch(() => null);
       state.hello.maxFile = session?.hello.maxFile ?? state.hello.maxFile;
     }

@@ -62,7 +62,8 @@ function pasted(event) {
   const pane = paneAt(event.target);
   if (!pane || !data?.types.includes('Files')) return;
   const text = data.getData('text/plain').trim();
-  if (data.types.includes('text/html') && text && !/^\w+:\S+$/.test(text)) return; // office programs add a picture of the text that was copied
+  // office programs add a picture of the text that was copied
+  if (data.types.includes('text/html') && text && !/^\w+:\S+$/.test(text)) return;
   const { files, folders } = filesIn(data);
   if (files.length > 0) event.preventDefault();
   pane.tray.add(files.map(dated), folders);
@@ -121,7 +122,8 @@ addEventListener('dragover', dragged);
 addEventListener('drop', dropped);
 addEventListener('dragleave', ({ relatedTarget }) => relatedTarget || dropZone.remove());
 addEventListener('dragstart', () => { isOwnDrag = true; });
-for (const type of ['dragend', 'pointermove']) addEventListener(type, () => { isOwnDrag = false; }); // a node that is drawn anew gets no dragend
+// a node that is drawn anew gets no dragend
+for (const type of ['dragend', 'pointermove']) addEventListener(type, () => { isOwnDrag = false; });
 on('opened', addTrays);
 addTrays();
 resume();

@@ -62,7 +62,8 @@ function runsOf(html, hasTable) {
     const { list } = context;
     if (!tag && !token.startsWith('<!--')) write(decode(token), context);
     if (!tag) continue;
-    if (tag === 'img') write(attribute(attributes, 'alt').match(/^(:[\w+-]+:|[^ -~]+)$/)?.[0] ?? '', context); // an emoji
+    // an emoji
+    if (tag === 'img') write(attribute(attributes, 'alt').match(/^(:[\w+-]+:|[^ -~]+)$/)?.[0] ?? '', context);
     if (tag === 'br' && context.code) write('\n', { ...context, spaces: true });
     else if (tag === 'div' && open.some((o) => o.tag === 'pre')) write(runs.at(-1)?.text.endsWith('\n') ? '' : '\n', context);
     else if (tag === 'br' || tag === 'table') gap += '\n';
@@ -116,6 +117,7 @@ export function pastedText(plain, html) {
   const hasEntities = /&\w+;/.test(text) && !/&\w+;/.test(plain);
   // Words that only html has were hidden from the user. The name of an emoji stands for a picture.
   const hasHidden = !hasLettersOf(plain, written.map((run) => run.text).join(' ').replace(/:[\w+-]+:/g, ''));
-  const hasMergedCells = hasTable && /\s(col|row)span=["']?([2-9]|1\d)/i.test(html); // their neighbours would move to other columns
+  // their neighbours would move to other columns
+  const hasMergedCells = hasTable && /\s(col|row)span=["']?([2-9]|1\d)/i.test(html);
   return hasLettersOf(text, plain) && !hasEntities && !hasHidden && !hasMergedCells ? text : [plain, ...new Set(written.flatMap((run) => run.href || []))].join('\n');
 }

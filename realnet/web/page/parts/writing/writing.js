@@ -92,8 +92,9 @@ addEventListener('paste', (event) => {
   const selected = input.value.slice(input.selectionStart, input.selectionEnd);
   const isAddress = /^https?:\/\/\S+$/.test(plain);
   if (data.types.includes('Files') && (isAddress || !html)) return;
+  // Office programs have line breaks and bullets of their own.
   const text = isAddress && selected.trim() && !/\n|:\/\//.test(selected) ? labelled(selected, plain)
-    : pastedText(plain.replace(/[\v\u2028\u2029]/g, '\n').replace(/^[•·\uf0b7]\t/gm, '- '), html); // the line breaks and bullets of office programs
+    : pastedText(plain.replace(/[\v\u2028\u2029]/g, '\n').replace(/^[•·\uf0b7]\t/gm, '- '), html);
   if (text === plain) return;
   event.preventDefault();
   const needsLine = /^([|>-]|#+|\d+\.) /.test(text) && (input.value[input.selectionStart - 1] ?? '\n') !== '\n';
