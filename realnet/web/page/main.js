@@ -34,30 +34,44 @@ function banner(text = '') {
 /** @param {string} code @param {string} [by] the device that took over, or who ended this one */
 function whyEnded(code, by) {
   if (!by) return explain(code);
-  return code === 'E_FENCED' ? `Your account was signed in on ${isolated(by)}, which ended this session.` : `This browser was signed out by ${isolated(by)}.`;
+  return code === 'E_FENCED'
+    ? `Your account was signed in on ${isolated(by)}, which ended this session.`
+    : `This browser was signed out by ${isolated(by)}.`;
 }
 
 // awaitSession returns when somebody is signed in.
 async function awaitSession() {
   for (let signedIn = false; ;) {
-    const session = await request('GET', '/api/session').catch((/** @type {Error} */ error) => ({ code: 'E_UNAVAILABLE', why: error.message }));
+    const session = await request('GET', '/api/session').catch((/** @type {Error} */ error) => ({
+      code: 'E_UNAVAILABLE',
+      why: error.message,
+    }));
     if ('hello' in session) state.hello = session.hello;
     if (!('hello' in session) || (session.code && !isSignedOut(session.code))) {
       banner(`${explain(session.code, session)} Trying again…`);
       await sleep(2000);
       continue;
     }
-    const ways = SIGN_IN_PATHS.includes(location.pathname) && await signingIn().catch((/** @type {Error} */ error) => banner(error.message));
+    const ways =
+      SIGN_IN_PATHS.includes(location.pathname) &&
+      (await signingIn().catch((/** @type {Error} */ error) => banner(error.message)));
     if (ways === undefined) {
       await sleep(2000);
       continue;
     }
     banner();
     document.getElementById('loading')?.remove();
-    if (ways && await ways.openPath(session)) continue;
+    if (ways && (await ways.openPath(session))) continue;
     if (!session.code) return session;
-    await signIn(session.code === 'E_FENCED' || session.why ? whyEnded(session.code, session.why) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.'
-      : ways ? 'Sign in to approve your terminal.' : '');
+    await signIn(
+      session.code === 'E_FENCED' || session.why
+        ? whyEnded(session.code, session.why)
+        : signedIn
+          ? 'Parley needs a cookie. Allow cookies for this site.'
+          : ways
+            ? 'Sign in to approve your terminal.'
+            : '',
+    );
     signedIn = true;
   }
 }
@@ -73,7 +87,13 @@ function renderAccount() {
 // checkRole is for a role or a way to sign in that was changed while the page was open. No event tells of that.
 async function checkRole() {
   const { identity } = await call({ whoami: {} });
-  if (!identity || /** @type {const} */ (['admin', 'guest', 'linked', 'mustEnrol', 'mustLink']).every((key) => identity[key] === state.me[key])) return;
+  if (
+    !identity ||
+    /** @type {const} */ (['admin', 'guest', 'linked', 'mustEnrol', 'mustLink']).every(
+      (key) => identity[key] === state.me[key],
+    )
+  )
+    return;
   tellRole(identity);
   state.me = identity;
   renderAccount();
@@ -91,12 +111,23 @@ function showMenu(open) {
 
 function listen() {
   const clicks = {
-    search: showSearch, find: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
-    administration: () => goTo('#/admin/accounts'), 'close-admin': closeAdministration,
+    search: showSearch,
+    find: showSearch,
+    'add-room': browseRooms,
+    'add-person': choosePerson,
+    details: showDetails,
+    account: showAccount,
+    administration: () => goTo('#/admin/accounts'),
+    'close-admin': closeAdministration,
     directory: () => showFromDirectory('Directory', (loaded) => loaded.showDirectory()),
-    invite: () => showOnDemand('Invite people', 'showInvite'), 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
+    invite: () => showOnDemand('Invite people', 'showInvite'),
+    'open-menu': () => showMenu(true),
+    'close-menu': () => showMenu(false),
   };
-  for (const [id, action] of Object.entries(clicks)) $(id).onclick = () => { action(); };
+  for (const [id, action] of Object.entries(clicks))
+    $(id).onclick = () => {
+      action();
+    };
   listenForKeys(panes);
   addEventListener('click', (event) => {
     /** @type {HTMLAnchorElement | null} */
@@ -143,7 +174,12 @@ on('online', catchUp);
 on('listed', () => firstScreen.then(prefetch));
 on('renamed', renderAccount);
 // prefetch goes on trying
-on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {}));
+on('erasing', () =>
+  erasing().then(
+    (loaded) => loaded.heard(),
+    () => {},
+  ),
+);
 
 // A failover is over before the banner appears.
 on('offline', (why) => {

@@ -22,7 +22,11 @@ var Start = (() => {
   const version = document.documentElement.dataset.version;
   const box = /** @type {HTMLElement} */ (document.getElementById('loading'));
   const line = /** @type {HTMLElement} */ (box.querySelector('p'));
-  const again = Object.assign(document.createElement('button'), { textContent: 'Try again now', hidden: true, onclick: () => location.reload() });
+  const again = Object.assign(document.createElement('button'), {
+    textContent: 'Try again now',
+    hidden: true,
+    onclick: () => location.reload(),
+  });
   // the name outlasts a reload, and needs no storage
   const reloads = Number(window.name.split(`${version} reloads `)[1]) || 0;
   /** @type {Set<string>} the paths of the files that have arrived whole */
@@ -33,7 +37,9 @@ var Start = (() => {
   let timer = 0;
   let attempts = reloads;
   let onRunning = () => {};
-  const running = new Promise((resolve) => { onRunning = () => resolve(null); });
+  const running = new Promise((resolve) => {
+    onRunning = () => resolve(null);
+  });
 
   /** @param {string} text */
   function say(text) {
@@ -49,7 +55,18 @@ var Start = (() => {
 
   function isTooOld() {
     try {
-      return !(CSS.supports('selector(:has(a))') && [''.toWellFormed, [].at, crypto.randomUUID, AbortSignal.timeout, HTMLDialogElement, BroadcastChannel, WebSocket].every(Boolean));
+      return !(
+        CSS.supports('selector(:has(a))') &&
+        [
+          ''.toWellFormed,
+          [].at,
+          crypto.randomUUID,
+          AbortSignal.timeout,
+          HTMLDialogElement,
+          BroadcastChannel,
+          WebSocket,
+        ].every(Boolean)
+      );
     } catch (_) {
       return true;
     }
@@ -58,7 +75,8 @@ var Start = (() => {
   // storageProblem says what the browser forbids, or nothing.
   async function storageProblem() {
     const allow = 'Allow cookies and site data for this site, or leave private browsing.';
-    if (!navigator.cookieEnabled) return `This browser blocks cookies. Parley needs one to keep you signed in. ${allow}`;
+    if (!navigator.cookieEnabled)
+      return `This browser blocks cookies. Parley needs one to keep you signed in. ${allow}`;
     try {
       for (const storage of [localStorage, sessionStorage]) {
         if (!storage.length) storage.setItem('probe', ''); // one that is merely full passes
@@ -71,7 +89,11 @@ var Start = (() => {
       const opening = indexedDB.open('probe');
       opening.onerror = reject;
       opening.onsuccess = () => resolve(opening.result.close());
-      setTimeout(resolve, 10000, 'This browser’s storage (IndexedDB) does not answer. If this lasts, restart the browser.');
+      setTimeout(
+        resolve,
+        10000,
+        'This browser’s storage (IndexedDB) does not answer. If this lasts, restart the browser.',
+      );
     }).catch(() => `This browser blocks IndexedDB. Parley keeps your messages there until they are sent. ${allow}`);
   }
 
@@ -117,13 +139,24 @@ var Start = (() => {
     const until = phase === 'running' ? performance.now() + DOWNLOAD_MS : 0;
     for (let tries = 0; tries < 4 || (tries < 32 && performance.now() < until); tries++) {
       const withinMs = DOWNLOAD_MS * Math.min(tries + 1, 4); // a slow line needs longer for shared.js
-      const response = await get(url, { integrity, cache: fresh || tries ? 'reload' : 'force-cache' }, withinMs).catch(() => null);
+      const response = await get(url, { integrity, cache: fresh || tries ? 'reload' : 'force-cache' }, withinMs).catch(
+        () => null,
+      );
       const type = url.endsWith('.css') ? 'css' : 'script';
       if (response && response.ok && `${response.headers.get('Content-Type')}`.includes(type)) return response;
     }
     // a wrong hash hides the status
     const answer = await get(url, { method: 'HEAD', cache: 'no-store' }).catch(() => null);
-    throw new Error(notLoaded(url, !answer ? 'the server does not answer' : answer.ok ? 'it arrives damaged' : `the server answers with error ${answer.status}`));
+    throw new Error(
+      notLoaded(
+        url,
+        !answer
+          ? 'the server does not answer'
+          : answer.ok
+            ? 'it arrives damaged'
+            : `the server answers with error ${answer.status}`,
+      ),
+    );
   }
 
   /** nameOf leaves out /v/VERSION/. Files of different folders may have the same name. @param {string} url */
@@ -145,7 +178,10 @@ var Start = (() => {
   }
 
   // isKept says whether the worker would answer a reload.
-  const isKept = () => navigator.serviceWorker && navigator.serviceWorker.controller && caches.match('/', { cacheName: CACHE, ignoreVary: true }).catch(() => null);
+  const isKept = () =>
+    navigator.serviceWorker &&
+    navigator.serviceWorker.controller &&
+    caches.match('/', { cacheName: CACHE, ignoreVary: true }).catch(() => null);
 
   // retry reloads only when that will help: a browser's own error page would not try again.
   async function retry() {
@@ -154,10 +190,18 @@ var Start = (() => {
       const problem = await storageProblem();
       if (problem) throw new Error(problem);
       // a browser that stops or replaces the worker may drop its requests
-      if (reloads < KEPT_RELOADS && await isKept()) return reload();
+      if (reloads < KEPT_RELOADS && (await isKept())) return reload();
       const page = await fetchPage();
-      await Promise.all(page.files.filter((file) => !file.onDemand && !arrived.has(file.url)).map((file) => download(file, true).then(() => arrived.add(file.url))));
-      if (page.version === version && reloads >= QUICK_RELOADS && performance.now() < 60000 * 2 ** (reloads - QUICK_RELOADS)) {
+      await Promise.all(
+        page.files
+          .filter((file) => !file.onDemand && !arrived.has(file.url))
+          .map((file) => download(file, true).then(() => arrived.add(file.url))),
+      );
+      if (
+        page.version === version &&
+        reloads >= QUICK_RELOADS &&
+        performance.now() < 60000 * 2 ** (reloads - QUICK_RELOADS)
+      ) {
         say(`${cause} Reloading has not helped. If this lasts, tell an administrator.`);
         return after(60000, retry);
       }
@@ -175,11 +219,15 @@ var Start = (() => {
     clearTimeout(timer);
     if (!box.isConnected) document.body.prepend(box);
     // blocked storage makes scripts throw
-    tryAgain(await storage || why);
+    tryAgain((await storage) || why);
   }
 
   /** @param {EventTarget | null} node @returns {string} the path of the file that node loads, if it is one of the page's */
-  const fileOf = (node) => (node instanceof Element && node.hasAttribute('integrity') && (node.getAttribute('src') || node.getAttribute('href'))) || '';
+  const fileOf = (node) =>
+    (node instanceof Element &&
+      node.hasAttribute('integrity') &&
+      (node.getAttribute('src') || node.getAttribute('href'))) ||
+    '';
 
   function stalled() {
     const late = [...document.querySelectorAll('[integrity]')].map(fileOf).find((url) => !arrived.has(url));
@@ -194,7 +242,8 @@ var Start = (() => {
   function onError(event) {
     if (isShown()) return;
     if (fileOf(event.target)) fail(notLoaded(fileOf(event.target)));
-    else if (event instanceof ErrorEvent && event.filename.startsWith(location.origin)) fail(`Parley could not start: ${event.message}.`);
+    else if (event instanceof ErrorEvent && event.filename.startsWith(location.origin))
+      fail(`Parley could not start: ${event.message}.`);
   }
 
   /** @type {Early} */
@@ -204,7 +253,9 @@ var Start = (() => {
     const { device } = JSON.parse(localStorage.getItem('servers') || '{}'); // net/servers.js writes it
     if (!device) return;
     const [began, stop] = [performance.now(), new AbortController()];
-    const answer = fetch('/api/session', { cache: 'no-store', signal: stop.signal }).then((response) => response.json()).catch(() => null);
+    const answer = fetch('/api/session', { cache: 'no-store', signal: stop.signal })
+      .then((response) => response.json())
+      .catch(() => null);
     early.session = { device, stop, result: answer.then((answer) => ({ answer, tookMs: performance.now() - began })) };
     setTimeout(() => {
       if (early.session) stop.abort();
@@ -217,7 +268,7 @@ var Start = (() => {
   // ready is for main.js. It returns if the page can start, and otherwise never.
   async function ready() {
     if (phase === 'loading') clearTimeout(timer);
-    if (await storage || phase === 'failed') await new Promise(() => {});
+    if ((await storage) || phase === 'failed') await new Promise(() => {});
     phase = 'running';
     document.head.append(...document.body.querySelectorAll('script')); // so that a script in the body is always a fault
     onRunning();
@@ -231,7 +282,8 @@ var Start = (() => {
   }
 
   // page.css may be what is missing.
-  box.style.cssText = 'max-width: 30em; margin: 20vh auto auto; padding: 0 24px; font: 1rem/1.5 system-ui, sans-serif; text-align: center';
+  box.style.cssText =
+    'max-width: 30em; margin: 20vh auto auto; padding: 0 24px; font: 1rem/1.5 system-ui, sans-serif; text-align: center';
   line.style.margin = '12px 0 16px';
   box.append(again);
   const storage = isTooOld() ? null : storageProblem();

@@ -41,25 +41,38 @@ async function keptOrFetched(key, request) {
  * optional gives undefined if work fails or takes too long.
  * @template T @param {() => Promise<T> | undefined} work @returns {Promise<T | undefined>}
  */
-const optional = (work, ms = WAIT_MS) => new Promise((resolve) => {
-  setTimeout(resolve, ms);
-  Promise.resolve().then(work).then(resolve, () => resolve(undefined));
-});
+const optional = (work, ms = WAIT_MS) =>
+  new Promise((resolve) => {
+    setTimeout(resolve, ms);
+    Promise.resolve()
+      .then(work)
+      .then(resolve, () => resolve(undefined));
+  });
 
 /**
  * picture gives an icon as a data: URL. Given a path, a browser would hold the notification back while the server is silent.
  * @param {string} name
  */
-const picture = (name) => optional(async () => {
-  const response = await fetch(`/icons/${name}.png`, { cache: 'force-cache' });
-  if (response.headers.get('Content-Type') !== 'image/png') return undefined;
-  return `data:image/png;base64,${btoa(String.fromCharCode(...new Uint8Array(await response.arrayBuffer())))}`;
-});
+const picture = (name) =>
+  optional(async () => {
+    const response = await fetch(`/icons/${name}.png`, { cache: 'force-cache' });
+    if (response.headers.get('Content-Type') !== 'image/png') return undefined;
+    return `data:image/png;base64,${btoa(String.fromCharCode(...new Uint8Array(await response.arrayBuffer())))}`;
+  });
 
 /** @param {Notice} notice @param {boolean} alerts */
 async function show({ title, body, tag, data }, alerts) {
   const [icon, badge] = await Promise.all([picture('192'), picture('badge')]);
-  const options = { body, tag, data, icon, badge, timestamp: data.time, renotify: alerts, silent: alerts ? null : true };
+  const options = {
+    body,
+    tag,
+    data,
+    icon,
+    badge,
+    timestamp: data.time,
+    renotify: alerts,
+    silent: alerts ? null : true,
+  };
   await worker.registration.showNotification(title, options);
 }
 
@@ -73,7 +86,13 @@ function read(payload) {
     const { title, body = '', tag, navigate, timestamp, data } = all.notification;
     if (typeof title === 'string' && title) {
       const link = `${navigate}`.match(/#.*/)?.[0];
-      return { title, body: `${body}`, tag: `${tag || 'other'}`, count: parseInt(all.app_badge), data: { ...data, link, time: Number(timestamp) || undefined } };
+      return {
+        title,
+        body: `${body}`,
+        tag: `${tag || 'other'}`,
+        count: parseInt(all.app_badge),
+        data: { ...data, link, time: Number(timestamp) || undefined },
+      };
     }
   } catch {
     // It is no JSON, or has another form.
@@ -91,21 +110,27 @@ async function isNews({ tag, data: { account, time, seq = 0 } }) {
   const cache = await caches.open('notified'); // chat/installed.js deletes it at sign-out
   const key = `${account} ${tag}`;
   /** @type {[key: string, time: number, seq: number][]} the latest last */
-  const all = await (await cache.match('/notified'))?.json().catch(() => null) ?? [];
+  const all = (await (await cache.match('/notified'))?.json().catch(() => null)) ?? [];
   const [, lastTime = 0, lastSeq = 0] = all.find(([other]) => other === key) ?? [];
   if (time <= lastTime && seq <= lastSeq) return false;
-  await cache.put('/notified', new Response(JSON.stringify([...all.filter(([other]) => other !== key), [key, time, seq]].slice(-MAX_TAGS))));
+  await cache.put(
+    '/notified',
+    new Response(JSON.stringify([...all.filter(([other]) => other !== key), [key, time, seq]].slice(-MAX_TAGS))),
+  );
   return true;
 }
 
 /** onPush answers a repeat by showing, without a sound, the latest that there is. @param {PushMessageData | null} payload */
 async function onPush(payload) {
   const notice = read(payload);
-  const [news = true, shown = []] = await Promise.all([optional(() => isNews(notice)), optional(() => worker.registration.getNotifications({ tag: notice.tag }))]);
+  const [news = true, shown = []] = await Promise.all([
+    optional(() => isNews(notice)),
+    optional(() => worker.registration.getNotifications({ tag: notice.tag })),
+  ]);
   const latest = shown.findLast(({ data }) => data?.account === notice.data.account && data?.time);
   // Safari does not replace by tag
   if (!navigator.userAgent.match(/Chrome\/|Firefox\//)) shown.forEach((old) => old.close());
-  await show(news ? notice : latest ?? notice, news);
+  await show(news ? notice : (latest ?? notice), news);
   // eslint-disable-next-line safari/scripts -- only some browsers have a badge
   if (news && Number(notice.count) >= 0) await optional(() => navigator.setAppBadge?.(notice.count));
 }
@@ -126,7 +151,16 @@ async function onTap({ account, link }) {
   if (!hash) return null;
   const { port1, port2 } = new MessageChannel();
   tab.postMessage({ open: url }, [port2]);
-  if (await optional(() => new Promise((resolve) => { port1.onmessage = resolve; }), TAB_MS)) return null;
+  if (
+    await optional(
+      () =>
+        new Promise((resolve) => {
+          port1.onmessage = resolve;
+        }),
+      TAB_MS,
+    )
+  )
+    return null;
   // the tab is stuck, or of a version that does not listen
   return tab.navigate(url).catch(() => worker.clients.openWindow(url));
 }
@@ -136,11 +170,17 @@ async function onTap({ account, link }) {
  * @param {{oldSubscription?: PushSubscription | null, newSubscription?: PushSubscription | null}} change
  */
 async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
-  if (old && !newSubscription) await optional(() => worker.registration.pushManager.subscribe(old.options), 5 * WAIT_MS);
+  if (old && !newSubscription)
+    await optional(() => worker.registration.pushManager.subscribe(old.options), 5 * WAIT_MS);
   const open = await tabs();
   for (const tab of open) tab.postMessage({ subscriptionChanged: true });
   if (open.some((tab) => tab.visibilityState === 'visible')) return; // a hidden one may be frozen
-  const notice = { title: 'Parley', body: 'Open Parley to go on getting notifications.', tag: 'subscription', data: {} };
+  const notice = {
+    title: 'Parley',
+    body: 'Open Parley to go on getting notifications.',
+    tag: 'subscription',
+    data: {},
+  };
   await show(notice, false).catch(() => {}); // the user has taken the permission away
 }
 
@@ -160,7 +200,7 @@ worker.addEventListener('fetch', (event) => {
 
 worker.addEventListener('push', (event) => {
   if (Reflect.get(event, 'notification')) return; // the browser has read the declarative format, and shows it by itself
-  event.waitUntil(showing = showing.catch(() => {}).then(() => onPush(event.data)));
+  event.waitUntil((showing = showing.catch(() => {}).then(() => onPush(event.data))));
 });
 
 // eslint-disable-next-line safari/scripts -- without it, a tap opens the page as the browser sees fit

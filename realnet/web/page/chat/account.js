@@ -15,13 +15,24 @@ let reminded = false;
 // remind loads parts/signin/reminders.js only for an account that may need one. After a failure, the next connection tries again.
 export function remind() {
   const { mustEnrol, mustLink, linked } = state.me;
-  reminded ||= Boolean(mustEnrol || mustLink || (state.hello.policy.providerPage && !linked) || localStorage.getItem(RECOVERED) || importedNamesake());
-  if (reminded) firstScreen.then(signingIn).then((loaded) => loaded.remind(), () => {});
+  reminded ||= Boolean(
+    mustEnrol ||
+    mustLink ||
+    (state.hello.policy.providerPage && !linked) ||
+    localStorage.getItem(RECOVERED) ||
+    importedNamesake(),
+  );
+  if (reminded)
+    firstScreen.then(signingIn).then(
+      (loaded) => loaded.remind(),
+      () => {},
+    );
 }
 
 /** tellRole is called before the page takes a new identity. @param {Received.Identity} identity */
 export function tellRole({ admin, guest }) {
-  if (admin !== state.me.admin || guest !== state.me.guest) toast(`You are now ${admin ? 'an administrator' : guest ? 'a guest' : 'a member'}.`);
+  if (admin !== state.me.admin || guest !== state.me.guest)
+    toast(`You are now ${admin ? 'an administrator' : guest ? 'a guest' : 'a member'}.`);
 }
 
 onPeople(remind);

@@ -13,7 +13,18 @@ const KEPT = 5000; // messages; far more than the page shows at once
 const USUAL = '👍 ✅ 👀 🎉 ❤️ 😂 🙌 🙏';
 
 /** @type {Activity} */
-const NONE = { changed: 0, reactions: [], pinnedBy: '', replies: 0, lastReply: 0, lastReplyDate: 0, repliers: [], following: false, read: 0, unread: 0 };
+const NONE = {
+  changed: 0,
+  reactions: [],
+  pinnedBy: '',
+  replies: 0,
+  lastReply: 0,
+  lastReplyDate: 0,
+  repliers: [],
+  following: false,
+  read: 0,
+  unread: 0,
+};
 
 /** @type {Map<string, Activity>} the one that was used last stands last */
 const newest = new Map();
@@ -43,7 +54,10 @@ export const emojiKey = (emoji) => emoji.replaceAll('\ufe0f', '');
 export function takeActivity(m, isFresh) {
   const key = `${m.conversation}/${m.seq}`;
   const known = newest.get(key) ?? NONE;
-  const activity = m.activity && (isFresh ? m.activity.changed >= known.changed : m.activity.changed > known.changed) ? m.activity : known;
+  const activity =
+    m.activity && (isFresh ? m.activity.changed >= known.changed : m.activity.changed > known.changed)
+      ? m.activity
+      : known;
   if (activity === NONE) return NONE;
   newest.delete(key);
   newest.set(key, activity);
@@ -58,7 +72,9 @@ export function takeActivity(m, isFresh) {
 /** activityOf gives what is shown of a message: the newest activity, with the user's changes that are on their way. @param {Subject} m */
 export function activityOf(m) {
   const activity = takeActivity(m);
-  return [...queued, ...wishes].filter((wish) => isSame(wish, m) && wish.index > activity.changed).reduce(granted, activity);
+  return [...queued, ...wishes]
+    .filter((wish) => isSame(wish, m) && wish.index > activity.changed)
+    .reduce(granted, activity);
 }
 
 /** granted changes nothing if the activity has the wish already. @param {Activity} a @param {Wish} wish @returns {Activity} */
@@ -70,7 +86,12 @@ function granted(a, { emoji, remove }) {
   if (was.mine !== remove) return a;
   const names = remove ? was.names.filter((name) => name !== me) : [...was.names, me];
   const now = { ...was, count: was.count + (remove ? -1 : 1), names, mine: !remove };
-  return { ...a, reactions: (known ? a.reactions.map((r) => (r === known ? now : r)) : [...a.reactions, now]).filter((r) => r.count > 0) };
+  return {
+    ...a,
+    reactions: (known ? a.reactions.map((r) => (r === known ? now : r)) : [...a.reactions, now]).filter(
+      (r) => r.count > 0,
+    ),
+  };
 }
 
 /** @param {Target} m @param {Command} command @param {boolean} remove @param {string} [emoji] */
@@ -95,7 +116,8 @@ export const isCustom = (emoji) => emoji[0] === ':';
 export const asPicture = (emoji) => (/^\P{Emoji_Presentation}$/u.test(emoji) ? `${emoji}\ufe0f` : emoji);
 
 // recentEmoji are those that the user has reacted with in this browser, the last one first, and then the usual ones.
-export const recentEmoji = () => [...new Set(`${stored('emoji')} ${USUAL}`.trim().split(' ').map(asPicture))].slice(0, 16);
+export const recentEmoji = () =>
+  [...new Set(`${stored('emoji')} ${USUAL}`.trim().split(' ').map(asPicture))].slice(0, 16);
 
 /** @param {Target} m @param {string} emoji @param {boolean} remove */
 export async function react(m, emoji, remove) {
@@ -112,7 +134,15 @@ on('outbox', (box) => {
   const was = queued;
   queued = box.lines.flatMap(({ command, givenUp }) => {
     const c = !givenUp && (command?.react ?? command?.pin);
-    return c ? { conversation: Number(c.in?.id), seq: Number(c.seq), emoji: command?.react?.emoji, remove: Boolean(c.remove), index: Infinity } : [];
+    return c
+      ? {
+          conversation: Number(c.in?.id),
+          seq: Number(c.seq),
+          emoji: command?.react?.emoji,
+          remove: Boolean(c.remove),
+          index: Infinity,
+        }
+      : [];
   });
   if (JSON.stringify(was) !== JSON.stringify(queued)) [...was, ...queued].forEach(tell);
 });

@@ -6,7 +6,11 @@ import { hasChoices } from './choices.js';
 import { listing } from './on_demand.js';
 import { THREADS, goTo } from './places.js';
 
-const files = el('button.icon', { hidden: true, ariaLabel: 'Files', title: 'Files', onclick: () => open('Files', 'showFiles') }, icon('M3 4h5l2 3h7v9H3z'));
+const files = el(
+  'button.icon',
+  { hidden: true, ariaLabel: 'Files', title: 'Files', onclick: () => open('Files', 'showFiles') },
+  icon('M3 4h5l2 3h7v9H3z'),
+);
 
 /** @param {string} title @param {'showMentions' | 'showSaved' | 'showPins' | 'showFiles'} show */
 function open(title, show) {
@@ -26,7 +30,8 @@ function offer() {
 const withIcon = (id, lines) => fill($(id), icon(lines), el('span.name', $(id).textContent), el('span.seen'));
 
 withIcon('threads', 'M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4').onclick = () => goTo(THREADS);
-withIcon('mentions', 'M13 10a3 3 0 1 1 0-.1V11a2 2 0 0 0 4 0v-1a7 7 0 1 0-3 5.7').onclick = () => open('Mentions', 'showMentions');
+withIcon('mentions', 'M13 10a3 3 0 1 1 0-.1V11a2 2 0 0 0 4 0v-1a7 7 0 1 0-3 5.7').onclick = () =>
+  open('Mentions', 'showMentions');
 withIcon('saved', 'M5 3h10v14l-5-4-5 4z').onclick = () => open('Saved messages', 'showSaved');
 $('read-all').onclick = async () => (await listing()).offerReadAll();
 $('pins').onclick = () => open('Pinned messages', 'showPins');

@@ -18,7 +18,10 @@ export const filesOf = (m) => (m.body && m.files) || [];
 const namesOf = (m) => filesOf(m).map((f) => f.name);
 
 /** withFiles is the body of a message with files, as chat.WithFiles writes it. @param {string} text @param {string[]} names */
-export const withFiles = (text, names) => [text, ...names.map((name) => `[file: ${name.replaceAll('@', '＠').replaceAll('`', "'")}]`)].filter(Boolean).join('\n');
+export const withFiles = (text, names) =>
+  [text, ...names.map((name) => `[file: ${name.replaceAll('@', '＠').replaceAll('`', "'")}]`)]
+    .filter(Boolean)
+    .join('\n');
 
 /** textOf is a body without the lines that name its files. An older client may have edited them away. @param {Text} m */
 export function textOf(m) {
@@ -33,8 +36,15 @@ export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim()
  * whyNoText is what stands in place of a message without a body. An imported one may have no author.
  * @param {Text} m @param {boolean} [several] it stands for those before it too
  */
-export const whyNoText = ({ author, removedBy, authorErased }, several) => (several ? 'These messages were ' : 'This message was ')
-  + (authorErased ? 'erased with the author’s account.' : removedBy ? `removed by ${labelOf(removedBy)}.` : author === 0 ? 'deleted.' : 'taken back.');
+export const whyNoText = ({ author, removedBy, authorErased }, several) =>
+  (several ? 'These messages were ' : 'This message was ') +
+  (authorErased
+    ? 'erased with the author’s account.'
+    : removedBy
+      ? `removed by ${labelOf(removedBy)}.`
+      : author === 0
+        ? 'deleted.'
+        : 'taken back.');
 
 /**
  * renderBrief shows the beginning of a message in a line. Names of files get no formatting.
@@ -49,14 +59,18 @@ export function renderBrief(m, more = '') {
 export const renderClip = (name) => el('span.clip', ' ', icon(CLIP), el('bdi', name));
 
 /** kindOf says how a file is shown. Servers send the other kinds as downloads. @param {Received.File} f */
-export const kindOf = ({ type, width, height, lost }) => (lost ? 'other' : type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 52e6 ? 'picture' : 'other'));
+export const kindOf = ({ type, width, height, lost }) =>
+  lost ? 'other' : (type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 52e6 ? 'picture' : 'other'));
 
 /** @param {Shared} m @param {string} id of the message's element */
 export function renderFiles(m, id) {
-  const list = el('ul.files', m.files.map((f) => {
-    const box = el('li', { className: kindOf(f) }, el('bdi', f.name));
-    if (f.width) box.style.cssText = `--w:${f.width}px;--ratio:${f.width / f.height}`;
-    return box;
-  }));
+  const list = el(
+    'ul.files',
+    m.files.map((f) => {
+      const box = el('li', { className: kindOf(f) }, el('bdi', f.name));
+      if (f.width) box.style.cssText = `--w:${f.width}px;--ratio:${f.width / f.height}`;
+      return box;
+    }),
+  );
   return withViews(list, (loaded) => loaded.showFiles(list, m, id)) ?? list;
 }

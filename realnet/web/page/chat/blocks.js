@@ -7,7 +7,8 @@ import { parse } from './markup.js';
 
 const HEADING = /^(#{1,6}) +(?! |of )/; // "# of users" is a number
 // Its parts have bounds, so the time is linear. It leaves out git@host.example:path and icon@2x.png.
-const MAIL = /((?<![\w.%+/@\u00c0-\u052f-])\w[\w.+'-]{0,63}@(?!\dx\.)(?:[a-zA-Z\d-]{1,63}\.){1,8}[a-zA-Z]{2,24}(?![\w@/\u00c0-\u052f-]|[.:][\w/~]))/;
+const MAIL =
+  /((?<![\w.%+/@\u00c0-\u052f-])\w[\w.+'-]{0,63}@(?!\dx\.)(?:[a-zA-Z\d-]{1,63}\.){1,8}[a-zA-Z]{2,24}(?![\w@/\u00c0-\u052f-]|[.:][\w/~]))/;
 
 /** @param {Span[]} spans */
 export const isBlank = (spans) => spans.every((span) => !span.text.trim());
@@ -21,8 +22,13 @@ function withMail(spans) {
     if (span.kind === 'text' && last?.kind === 'text' && last.style === span.style) last.text += span.text;
     else if (span.text) joined.push(span);
   }
-  return joined.flatMap((span) => (span.kind === 'text' && span.text.includes('@')
-    ? span.text.split(MAIL).map((text, i) => (i % 2 ? { ...span, kind: 'link', text, target: `mailto:${text}` } : { ...span, text })) : span));
+  return joined.flatMap((span) =>
+    span.kind === 'text' && span.text.includes('@')
+      ? span.text
+          .split(MAIL)
+          .map((text, i) => (i % 2 ? { ...span, kind: 'link', text, target: `mailto:${text}` } : { ...span, text }))
+      : span,
+  );
 }
 
 /** cellsOf gives none for a line without a bar. Bars in code and links part nothing. @param {Line} [line] */
@@ -30,7 +36,8 @@ function cellsOf(line) {
   /** @type {Span[][]} */
   const cells = [[]];
   for (const span of line?.kind === 'text' ? line.spans : []) {
-    const texts = span.kind === 'text' ? span.text.split(/(?<!\\)\|/).map((text) => text.replaceAll('\\|', '|')) : [span.text];
+    const texts =
+      span.kind === 'text' ? span.text.split(/(?<!\\)\|/).map((text) => text.replaceAll('\\|', '|')) : [span.text];
     texts.forEach((text, i) => (i ? cells.push([{ ...span, text }]) : cells.at(-1)?.push({ ...span, text })));
   }
   return cells.filter((cell, i) => cells.length > 1 && !((i === 0 || i === cells.length - 1) && isBlank(cell)));
@@ -38,8 +45,15 @@ function cellsOf(line) {
 
 /** alignsOf reads the line under a table's first row, such as "--- | --:". That line is not drawn, so it may have no link. @param {Line} [line] */
 function alignsOf(line) {
-  const rules = cellsOf(line).map((cell) => cell.map((span) => span.text + span.target).join('').trim());
-  return rules.every((rule) => /^:?-+:?$/.test(rule)) ? rules.map((rule) => (rule.endsWith('-') ? 'start' : rule[0] === ':' ? 'center' : 'end')) : [];
+  const rules = cellsOf(line).map((cell) =>
+    cell
+      .map((span) => span.text + span.target)
+      .join('')
+      .trim(),
+  );
+  return rules.every((rule) => /^:?-+:?$/.test(rule))
+    ? rules.map((rule) => (rule.endsWith('-') ? 'start' : rule[0] === ':' ? 'center' : 'end'))
+    : [];
 }
 
 /** blocksOf neither cuts nor pads a row: one would hide text, and the other take quadratic time. @param {string} text */
@@ -55,7 +69,8 @@ export function blocksOf(text) {
     const heading = line.kind === 'text' && first?.kind === 'text' && !first.style && first.text.match(HEADING);
     const title = heading ? [{ ...first, text: first.text.slice(heading[0].length) }, ...rest] : [];
     if (cells.length > 0 && blocks.at(-1)?.cells) blocks.push({ ...line, kind: 'row', cells });
-    else if (cells.length > 0 && aligns.length === cells.length) blocks.push({ ...lines[i++], kind: 'row', cells, aligns });
+    else if (cells.length > 0 && aligns.length === cells.length)
+      blocks.push({ ...lines[i++], kind: 'row', cells, aligns });
     else blocks.push(heading && !isBlank(title) ? { kind: 'heading', marker: heading[1], spans: title } : line);
   }
   return blocks;

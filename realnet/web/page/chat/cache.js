@@ -63,7 +63,8 @@ function withPushed({ span, root }, m) {
 }
 
 on('erased', (isErased, accounts) => {
-  for (const [key, { id, first }] of entries) if (accounts || isErased({ conversation: id, seq: first })) entries.delete(key);
+  for (const [key, { id, first }] of entries)
+    if (accounts || isErased({ conversation: id, seq: first })) entries.delete(key);
 });
 
 let trimming = 0;

@@ -22,19 +22,29 @@ const wishes = new Map();
 export const hasChoices = hasLevel8;
 
 /** @param {string} key */
-export const choiceOf = (key) => (key === 'only-unread' && !hasChoices() ? stored(key) : wishes.get(key)?.value ?? choices.get(key) ?? '');
+export const choiceOf = (key) =>
+  key === 'only-unread' && !hasChoices() ? stored(key) : (wishes.get(key)?.value ?? choices.get(key) ?? '');
 
 async function refresh() {
   // the next connection asks again
-  const reply = hasChoices() && await ask({ listChoices: {} }).catch(() => null);
-  if (reply && reply.index >= choicesIndex) [choices, choicesIndex] = [new Map(reply.choices.list.map(({ key, value }) => [key, value])), reply.index];
+  const reply = hasChoices() && (await ask({ listChoices: {} }).catch(() => null));
+  if (reply && reply.index >= choicesIndex)
+    [choices, choicesIndex] = [new Map(reply.choices.list.map(({ key, value }) => [key, value])), reply.index];
   emit('chosen');
 }
 
 // sweep deletes the choices about conversations that have no effect any more.
 function sweep() {
-  const useful = new Set(joined().flatMap((c) => [`star:${c.id}=1`, `closed:${c.id}=${c.last}`, c.added && `opened:${c.id}=${choiceOf(`opened:${c.id}`)}`]));
-  const stale = [...choices].filter(([key, value]) => /^(star|closed|opened):/.test(key) && !wishes.has(key) && !useful.has(`${key}=${value}`));
+  const useful = new Set(
+    joined().flatMap((c) => [
+      `star:${c.id}=1`,
+      `closed:${c.id}=${c.last}`,
+      c.added && `opened:${c.id}=${choiceOf(`opened:${c.id}`)}`,
+    ]),
+  );
+  const stale = [...choices].filter(
+    ([key, value]) => /^(star|closed|opened):/.test(key) && !wishes.has(key) && !useful.has(`${key}=${value}`),
+  );
   return Promise.all(stale.map(([key]) => run({ setChoice: { key, value: '' } })));
 }
 
@@ -49,7 +59,10 @@ export async function choose(key, value) {
   emit('chosen');
   try {
     // After a restore, the ids in a key may mean something else.
-    await Promise.all([value && choices.size >= NEARLY_FULL && sweep(), run({ setChoice: { key, value } }, null, aboutMessage(state))]);
+    await Promise.all([
+      value && choices.size >= NEARLY_FULL && sweep(),
+      run({ setChoice: { key, value } }, null, aboutMessage(state)),
+    ]);
     await refresh();
   } finally {
     if (wishes.get(key) === wish) wishes.delete(key);
@@ -72,10 +85,11 @@ export const isSaved = (m) => Boolean(choiceOf(savedKey(m)));
 export const setSaved = (m, saved) => choose(savedKey(m), saved ? '1' : '');
 
 /** @returns {Reference[]} the one that was saved last comes first */
-export const savedMessages = () => [...new Set([...choices.keys(), ...wishes.keys()])].reverse().flatMap((key) => {
-  const [, conversation, seq] = key.match(/^saved:([1-9]\d{0,14}):([1-9]\d{0,14})$/)?.map(Number) ?? [];
-  return seq && choiceOf(key) ? { conversation, seq } : [];
-});
+export const savedMessages = () =>
+  [...new Set([...choices.keys(), ...wishes.keys()])].reverse().flatMap((key) => {
+    const [, conversation, seq] = key.match(/^saved:([1-9]\d{0,14}):([1-9]\d{0,14})$/)?.map(Number) ?? [];
+    return seq && choiceOf(key) ? { conversation, seq } : [];
+  });
 
 on('returning', () => hasChoices() && askAhead({ listChoices: {} }));
 for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refresh);

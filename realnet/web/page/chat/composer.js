@@ -10,7 +10,17 @@ import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, post } from '../net/sender.js';
 import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
-import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
+import {
+  confirmTarget,
+  fetchAgain,
+  isConfirmed,
+  isDraftKey,
+  joinDrafts,
+  loadDraft,
+  retarget,
+  saveDraft,
+  targetOf,
+} from './drafts.js';
 import { endsInBlock } from './markup.js';
 import { showGuests } from './guests.js';
 import { MentionHint } from './mention_hint.js';
@@ -26,7 +36,11 @@ import { takeBack } from './row_actions.js';
 const IME = 229;
 
 /** tool is a button with a sign in a circle. @param {string} label @param {string} lines @param {() => unknown} action @param {`.${string}`} style */
-const tool = (label, lines, action, style) => Object.assign(button(icon(`M2.5 10a7.5 7.5 0 0 0 15 0a7.5 7.5 0 0 0-15 0${lines}`), action, style), { ariaLabel: label, title: label });
+const tool = (label, lines, action, style) =>
+  Object.assign(button(icon(`M2.5 10a7.5 7.5 0 0 0 15 0a7.5 7.5 0 0 0-15 0${lines}`), action, style), {
+    ariaLabel: label,
+    title: label,
+  });
 
 let composers = 0;
 
@@ -48,7 +62,18 @@ export class Composer {
   #form = el('form', { hidden: true }, this.#input, this.#alsoRow, this.#help, this.#emoji, this.#send);
   #inBlock = el('small', { hidden: true }, 'In a code block, Enter begins a new line. End it with ``` to send.');
   #typing = el('div.typing');
-  element = el('div.composer', this.#hint.element, this.#guests, this.#quote, this.#namesake, this.#suspended, this.#readOnly, this.#inBlock, this.#form, this.#typing);
+  element = el(
+    'div.composer',
+    this.#hint.element,
+    this.#guests,
+    this.#quote,
+    this.#namesake,
+    this.#suspended,
+    this.#readOnly,
+    this.#inBlock,
+    this.#form,
+    this.#typing,
+  );
   /** @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it */
   tray;
 
@@ -65,7 +90,8 @@ export class Composer {
 
   /** @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'showLatest'>} timeline whose messages it replies to and edits */
   constructor(timeline) {
-    if (++composers === 1) [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
+    if (++composers === 1)
+      [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
     this.#timeline = timeline;
     timeline.composer = this;
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
@@ -117,7 +143,10 @@ export class Composer {
     const { edit, ...rest } = this.#draft;
     confirmTarget(message);
     if (edit && edit.text !== textOf(edit.message)) toast('Save or cancel your edit first.');
-    else this.#set(kind === 'edit' ? { ...rest, edit: { message, text: textOf(message) } } : { ...rest, replyTo: message });
+    else
+      this.#set(
+        kind === 'edit' ? { ...rest, edit: { message, text: textOf(message) } } : { ...rest, replyTo: message },
+      );
     this.focus();
   }
 
@@ -187,12 +216,19 @@ export class Composer {
   /** @param {boolean} hasDraft */
   #renderRights(hasDraft) {
     const c = this.#conversation;
-    const lines = c.repliesOnly && isWritable(c) && !this.#root && !this.#draft.edit ? ['Only owners begin messages here. You can reply in threads.'] : whyReadOnly(c, this.#root);
+    const lines =
+      c.repliesOnly && isWritable(c) && !this.#root && !this.#draft.edit
+        ? ['Only owners begin messages here. You can reply in threads.']
+        : whyReadOnly(c, this.#root);
     this.#form.hidden = lines.length > 0;
     this.#input.placeholder = this.#root ? 'Reply…' : `Message ${c.group ? 'the group: ' : ''}${titleOf(c)}`;
     this.#input.ariaLabel = this.#root ? 'Reply in the thread' : 'Message';
     this.#alsoRow.hidden = !this.#root || Boolean(this.#draft.edit || c.repliesOnly);
-    if (this.#root) fill(this.#alsoLabel, isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group' : 'as a direct message'}`);
+    if (this.#root)
+      fill(
+        this.#alsoLabel,
+        isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group' : 'as a direct message'}`,
+      );
     if (lines.length > 0 && hasDraft) lines.push('Your draft');
     reconcile(this.#readOnly, lines, String, (text) => {
       if (text === 'Join') return button(text, () => changeRoom('JOIN', this.#conversation), '.primary');
@@ -213,9 +249,14 @@ export class Composer {
     const target = isWritable(this.#conversation) && targetOf(this.#draft);
     const label = this.#draft.edit ? 'Save' : 'Send';
     if (this.#send.textContent !== label) fill(this.#send, label);
-    const parts = target ? [[this.#draft.edit ? 'Editing' : `Replying to ${labelOf(target.name)}`, target.body], []] : [];
-    reconcile(this.#quote, parts, String,
-      ([title]) => (title && target ? el('p.quote', el('b', title), ' ', renderBrief(target)) : button('Cancel', () => this.cancel(), '.quiet')));
+    const parts = target
+      ? [[this.#draft.edit ? 'Editing' : `Replying to ${labelOf(target.name)}`, target.body], []]
+      : [];
+    reconcile(this.#quote, parts, String, ([title]) =>
+      title && target
+        ? el('p.quote', el('b', title), ' ', renderBrief(target))
+        : button('Cancel', () => this.cancel(), '.quiet'),
+    );
   }
 
   /** @param {Message} old @param {Message | undefined} today */
@@ -223,8 +264,10 @@ export class Composer {
     const was = this.#draft;
     const draft = retarget(was, old, today);
     if (JSON.stringify([draft.replyTo, draft.edit]) === JSON.stringify([was.replyTo, was.edit])) return;
-    if (was.edit && !draft.edit) toast('The message that you were editing is gone. What you wrote is kept as a new message.');
-    else if (was.replyTo && !draft.replyTo) toast('The message that you were replying to is gone. What you wrote is kept.');
+    if (was.edit && !draft.edit)
+      toast('The message that you were editing is gone. What you wrote is kept as a new message.');
+    else if (was.replyTo && !draft.replyTo)
+      toast('The message that you were replying to is gone. What you wrote is kept.');
     this.#set(draft);
   }
 
@@ -233,7 +276,7 @@ export class Composer {
     const shown = this.#shown;
     const c = this.#conversation;
     for (const target of isWritable(c) ? [this.#draft.edit?.message, this.#draft.replyTo] : []) {
-      const today = target && await fetchAgain(c.id, target).catch(() => null);
+      const today = target && (await fetchAgain(c.id, target).catch(() => null));
       if (target && today !== null && this.#shown === shown) this.#retarget(target, today);
     }
   }
@@ -247,7 +290,11 @@ export class Composer {
   async #pickEmoji() {
     const { showPicker } = await picking();
     const { selectionStart, selectionEnd } = this.#input;
-    showPicker(this.#emoji.getBoundingClientRect(), (emoji) => typeInto(this.#input, emoji, selectionStart, selectionEnd), 'Insert an emoji');
+    showPicker(
+      this.#emoji.getBoundingClientRect(),
+      (emoji) => typeInto(this.#input, emoji, selectionStart, selectionEnd),
+      'Insert an emoji',
+    );
   }
 
   // unchanged gives a function that says whether the same draft is still shown.
@@ -271,7 +318,7 @@ export class Composer {
     if (body === null || !isSame()) return;
     const bytes = utf8(withFiles(body, this.#names())).length;
     if (bytes > state.hello.policy.maxBody) return this.#offerFile(bytes);
-    if ((edit || await mayPost(this.#conversation, body)) && isSame()) await this.#post(body);
+    if ((edit || (await mayPost(this.#conversation, body))) && isSame()) await this.#post(body);
   }
 
   /** offerFile empties the field only once the draft has the file. @param {number} bytes */
@@ -279,7 +326,15 @@ export class Composer {
     const why = `This text has ${bytes.toLocaleString()} bytes. A message can have ${state.hello.policy.maxBody.toLocaleString()}.`;
     const [isSame, text, files] = [this.#unchanged(), this.#input.value, this.#names().length];
     if (!text || !this.tray || this.tray.whyClosed()) return toast(why);
-    if (!await offerChoice('Attach this text as a file?', `${why} Names in a file mention nobody.`, 'Attach as a file') || !isSame()) return;
+    if (
+      !(await offerChoice(
+        'Attach this text as a file?',
+        `${why} Names in a file mention nobody.`,
+        'Attach as a file',
+      )) ||
+      !isSame()
+    )
+      return;
     await this.tray.add([new File([text], 'message.txt', { type: 'text/plain' })]);
     if (this.#input.value === text && this.#names().length > files) typeInto(this.#input, '', 0, text.length);
   }
@@ -292,18 +347,30 @@ export class Composer {
     /** @type {Sent.Send} */
     const send = { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body };
     /** @type {Sent.Send} */
-    const place = root ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' } : { replyTo: replyTo?.seq };
+    const place = root
+      ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' }
+      : { replyTo: replyTo?.seq };
     /** @type {Command} */
-    const command = edit ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } } : { send: { ...send, ...place } };
+    const command = edit
+      ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } }
+      : { send: { ...send, ...place } };
     // the root is no later than state.index
-    const named = targetOf(this.#draft) ?? (root ? this.#timeline.held(root) ?? state : undefined);
+    const named = targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined);
     this.#set(edit ? { text, files, replyTo } : { text: '' });
     if (!edit) {
       this.#also.checked = false;
       this.#timeline.showLatest();
     }
     try {
-      await post({ command, text: whole, ...!edit && files && { files, words: body }, to: c.name, conversation: c.id, root, about: named && aboutMessage(named, { send }) });
+      await post({
+        command,
+        text: whole,
+        ...(!edit && files && { files, words: body }),
+        to: c.name,
+        conversation: c.id,
+        root,
+        about: named && aboutMessage(named, { send }),
+      });
     } catch (error) {
       const since = loadDraft(c, root); // the user may have gone on, or elsewhere
       saveDraft(c, root, edit ? { ...since, edit } : joinDrafts({ ...since, replyTo, text: body, files }, since));
@@ -333,7 +400,8 @@ export class Composer {
   // tabEarly completes a name whose list is still being loaded.
   #tabEarly() {
     const { value, selectionEnd } = this.#input;
-    if (this.#suggestions || value === this.#completed || !/(?<!\w)[@#:]\S{0,80}$/.test(value.slice(0, selectionEnd))) return false;
+    if (this.#suggestions || value === this.#completed || !/(?<!\w)[@#:]\S{0,80}$/.test(value.slice(0, selectionEnd)))
+      return false;
     this.#completed = value;
     this.#loadSuggestions().then(() => this.#input.value === value && this.#suggestions?.tab(), showError);
     return true;
@@ -353,8 +421,10 @@ export class Composer {
     const command = event.ctrlKey || event.metaKey;
     const inField = event.target === this.#input;
     const plain = inField && !shiftKey && !altKey && !command;
-    if (inField && (this.#suggestions?.takes(event) || (plain && key === 'Tab' && this.#tabEarly()))) return event.preventDefault();
-    const editable = plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
+    if (inField && (this.#suggestions?.takes(event) || (plain && key === 'Tab' && this.#tabEarly())))
+      return event.preventDefault();
+    const editable =
+      plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
     const breaksLine = () => isTouchScreen() || endsInBlock(this.#input.value.slice(0, this.#input.selectionStart));
     if (inField && key === 'Enter' && !shiftKey && (command || !breaksLine())) this.#submit();
     else if (key === 'Escape' && this.#quote.firstChild) this.cancel();
@@ -366,10 +436,16 @@ export class Composer {
 
 /** @param {Conversation} c @param {number} root */
 function whyReadOnly(c, root) {
-  if (isWritable(c)) return root && root < c.first ? [`You cannot reply in a thread ${root > c.erased ? 'that began before you joined' : 'whose first message was erased'}.`] : [];
-  if (c.group) return [c.gone ? 'You are no longer in this group.' : 'One of its people has gone, so this group is closed.'];
+  if (isWritable(c))
+    return root && root < c.first
+      ? [
+          `You cannot reply in a thread ${root > c.erased ? 'that began before you joined' : 'whose first message was erased'}.`,
+        ]
+      : [];
+  if (c.group)
+    return [c.gone ? 'You are no longer in this group.' : 'One of its people has gone, so this group is closed.'];
   if (!isRoom(c)) return [c.name.endsWith('(bot)') ? 'This program takes no messages.' : 'This account was deleted.'];
   if (c.gone) return [c.deleted ? 'This room was deleted.' : 'You are no longer in this room.'];
   if (c.archived) return ['This room is archived.'];
-  return [`You are reading ${titleOf(c)} without being a member.`, ...state.me.guest ? [] : ['Join']];
+  return [`You are reading ${titleOf(c)} without being a member.`, ...(state.me.guest ? [] : ['Join'])];
 }

@@ -22,9 +22,33 @@ const summaries = new Map();
  * @type {Conversation}
  */
 export const NO_CONVERSATION = {
-  id: 0, name: '', partner: 0, guests: 0, first: 0, last: 0, lastIndex: 0, member: false, owner: false, read: 0, unread: 0, mentions: 0,
-  topic: '', members: 0, private: false, archived: false, unreadReplies: 0, group: false, sharedHistory: false, ownersOnly: false, autoJoin: false,
-  repliesOnly: false, added: false, erased: 0, retentionSec: 0, index: 0, gone: false,
+  id: 0,
+  name: '',
+  partner: 0,
+  guests: 0,
+  first: 0,
+  last: 0,
+  lastIndex: 0,
+  member: false,
+  owner: false,
+  read: 0,
+  unread: 0,
+  mentions: 0,
+  topic: '',
+  members: 0,
+  private: false,
+  archived: false,
+  unreadReplies: 0,
+  group: false,
+  sharedHistory: false,
+  ownersOnly: false,
+  autoJoin: false,
+  repliesOnly: false,
+  added: false,
+  erased: 0,
+  retentionSec: 0,
+  index: 0,
+  gone: false,
 };
 
 /**
@@ -32,7 +56,12 @@ export const NO_CONVERSATION = {
  * A closed group may have the name of a new one.
  * @param {Conversation} c @param {Conversation} shown
  */
-export const isNewsOf = (c, shown) => (shown.id ? c.id === shown.id : shown.group ? c.name === shown.name && isWritable(c) : shown.partner > 0 && c.partner === shown.partner);
+export const isNewsOf = (c, shown) =>
+  shown.id
+    ? c.id === shown.id
+    : shown.group
+      ? c.name === shown.name && isWritable(c)
+      : shown.partner > 0 && c.partner === shown.partner;
 
 /** @param {Conversation} c */
 export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived : hasAccount(c.name));
@@ -54,7 +83,12 @@ export const joined = () => [...summaries.values()].filter((c) => c.member);
  */
 function messageOf(m, from, nameInRoom) {
   const direct = m.author === from.memberA ? from.nameA : from.nameB;
-  return { ...m, name: from.room ? nameInRoom : direct, body: m.unsent ? '' : m.body, day: new Date(m.date).toDateString() };
+  return {
+    ...m,
+    name: from.room ? nameInRoom : direct,
+    body: m.unsent ? '' : m.body,
+    day: new Date(m.date).toDateString(),
+  };
 }
 
 /** @param {Received.Push} push */
@@ -71,7 +105,14 @@ function take(summary, index) {
   const known = summaries.get(summary.id);
   if (known && known.index > index) return;
   const name = summary.name || known?.name || '#';
-  const c = { ...summary, added: summary.added && hasLevel8(), index, name, group: isGroup({ name }), gone: !summary.name };
+  const c = {
+    ...summary,
+    added: summary.added && hasLevel8(),
+    index,
+    name,
+    group: isGroup({ name }),
+    gone: !summary.name,
+  };
   summaries.set(c.id, c);
   if (state.open && isNewsOf(c, state.open)) state.open = c;
   emit('changed', c);
@@ -114,7 +155,12 @@ export async function findConversation(id) {
 async function findNamed(name) {
   const known = joined().find((c) => c.name === name && !c.archived);
   if (known && !state.online) return known;
-  const { listing: { conversations: [c] }, index } = await askNow({ listConversations: { only: { name } } });
+  const {
+    listing: {
+      conversations: [c],
+    },
+    index,
+  } = await askNow({ listConversations: { only: { name } } });
   take(c, index);
   return summaries.get(c.id);
 }
@@ -128,7 +174,15 @@ async function findGroup(list) {
   await askAbout(keys, askNow); // the group's name will have the accounts' own spelling
   // Below feature level 7, servers take the list for one name.
   if (refusal.code === 'E_NO_SUCH_USER') throw keys.every(personOf) ? new Refusal('E_OLDER_SERVER') : refusal;
-  return { ...NO_CONVERSATION, name: keys.map((key) => personOf(key)?.name ?? key).join(), group: true, private: true, member: true, members: keys.length, first: 1 };
+  return {
+    ...NO_CONVERSATION,
+    name: keys.map((key) => personOf(key)?.name ?? key).join(),
+    group: true,
+    private: true,
+    member: true,
+    members: keys.length,
+    first: 1,
+  };
 }
 
 /**
@@ -147,7 +201,8 @@ export async function findPerson(name) {
 }
 
 /** alertsOf is what the user has chosen for a conversation. parts/notifications/account.js stores it. @param {number} id */
-export const alertsOf = (id) => /** @type {Alerts} */ (stored(`level ${id}`) || stored(`alerts ${id}`) || stored(`all ${id}`));
+export const alertsOf = (id) =>
+  /** @type {Alerts} */ (stored(`level ${id}`) || stored(`alerts ${id}`) || stored(`all ${id}`));
 
 /** levelOf says what notifies. Without a choice, a room notifies of mentions, but counts all messages. @param {{id: number, name: string}} c */
 export const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');
@@ -160,5 +215,6 @@ on('push', (push) => {
   if (kind === 'EVENT_KIND_REMOVED') erasing().then((loaded) => loaded.tellRemoved(push));
   const partner = push.memberA === state.me.uid ? push.nameB : push.nameA;
   if (kind === 'EVENT_KIND_UNDELIVERABLE') toast(`Your last messages did not reach ${labelOf(partner)}.`);
-  if (push.recreated) toast(`${partner} is a new account. An earlier one of that name was deleted on ${day(push.recreated)}.`);
+  if (push.recreated)
+    toast(`${partner} is a new account. An earlier one of that name was deleted on ${day(push.recreated)}.`);
 });

@@ -10,7 +10,15 @@ export async function copyLink(hash) {
     await navigator.clipboard.writeText(link);
     toast('The link is copied. It works for those who can read this conversation.');
   } catch {
-    dialog('Link to this message', field('Link', 'link', { value: link, readOnly: true }, 'The browser does not let the page copy it. Copy it from here.'));
+    dialog(
+      'Link to this message',
+      field(
+        'Link',
+        'link',
+        { value: link, readOnly: true },
+        'The browser does not let the page copy it. Copy it from here.',
+      ),
+    );
     textFields(theDialog())[0].select();
   }
 }

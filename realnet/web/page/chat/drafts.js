@@ -70,7 +70,9 @@ export const noteRoot = (m) => m && roots.set(keyOf(m.conversation, m.seq), iden
 function nameOf(c, root) {
   if (root) return keyOf(c.id, root);
   const all = origins();
-  const isTaken = (c.name !== '#general' && Object.values(all).some((o) => o?.name === c.name)) || (c.archived && joined().some((o) => o.name === c.name && !o.archived));
+  const isTaken =
+    (c.name !== '#general' && Object.values(all).some((o) => o?.name === c.name)) ||
+    (c.archived && joined().some((o) => o.name === c.name && !o.archived));
   return all[keyOf(c.id, 0)]?.name ?? (isTaken ? `${c.name}/${c.id}` : c.name);
 }
 
@@ -84,21 +86,30 @@ export function loadDraft(c, root) {
 export function saveDraft(c, root, { text, ...targets }) {
   const name = nameOf(c, root);
   const hasTarget = Boolean(targets.replyTo ?? targets.edit ?? targets.files);
-  if (Boolean(text || hasTarget) !== Boolean(stored(`draft ${name}`) || stored(`target ${name}`))) queueMicrotask(() => emit('drafted'));
+  if (Boolean(text || hasTarget) !== Boolean(stored(`draft ${name}`) || stored(`target ${name}`)))
+    queueMicrotask(() => emit('drafted'));
   store(`draft ${name}`, text);
   store(`target ${name}`, hasTarget ? JSON.stringify(targets) : '');
   if (!c.id) return;
   const key = keyOf(c.id, root);
   const rootIdentity = roots.get(key) ?? origins()[key]?.rootIdentity;
-  setOrigin(key, text || hasTarget ? { name, conversation: c.id, to: c.name, root, rootIdentity, at: position() } : undefined);
+  setOrigin(
+    key,
+    text || hasTarget ? { name, conversation: c.id, to: c.name, root, rootIdentity, at: position() } : undefined,
+  );
 }
 
 // draftPlaces lists where drafts wait. A conversation in which nothing was said yet has only a name.
 export function draftPlaces() {
   const all = Object.values(origins());
-  const names = Object.keys(localStorage).filter((key) => key.startsWith(`${accountKey()}/`) && isDraftKey(key) && !key.endsWith(ORIGINS)).map((key) => key.slice(key.indexOf(' ') + 1));
-  return [...new Set(names)].flatMap((name) => all.find((o) => o?.name === name)
-    ?? (name.includes('/') ? [] : { name, conversation: joined().find((c) => c.name === name)?.id ?? 0, root: 0 }));
+  const names = Object.keys(localStorage)
+    .filter((key) => key.startsWith(`${accountKey()}/`) && isDraftKey(key) && !key.endsWith(ORIGINS))
+    .map((key) => key.slice(key.indexOf(' ') + 1));
+  return [...new Set(names)].flatMap(
+    (name) =>
+      all.find((o) => o?.name === name) ??
+      (name.includes('/') ? [] : { name, conversation: joined().find((c) => c.name === name)?.id ?? 0, root: 0 }),
+  );
 }
 
 /** isIntact says whether a draft's id and number still mean what they did. @param {Origin} origin */
@@ -134,14 +145,19 @@ export async function checkDrafts() {
     const c = joined().find((o) => o.name === to && !o.archived) ?? { ...NO_CONVERSATION, name: to };
     const draft = loadDraft(c, 0);
     saveDraft(c, 0, joinDrafts(draft, { text, files }));
-    if (root && (text || files)) toast(`A thread that you were writing in is gone. What you wrote is kept as a draft for ${titleOf(c)}.`);
+    if (root && (text || files))
+      toast(`A thread that you were writing in is gone. What you wrote is kept as a draft for ${titleOf(c)}.`);
   }
 }
 
 on('returning', () => Object.values(origins()).forEach((origin) => origin?.root && askAhead(survivalQuery(origin.at))));
 
 /** joinDrafts has the texts and the files of both, and the targets of the first. @param {Draft} a @param {Draft} b @returns {Draft} */
-export const joinDrafts = (a, b) => ({ ...a, text: [a.text, b.text].filter(Boolean).join('\n'), files: a.files?.concat(b.files ?? []) ?? b.files });
+export const joinDrafts = (a, b) => ({
+  ...a,
+  text: [a.text, b.text].filter(Boolean).join('\n'),
+  files: a.files?.concat(b.files ?? []) ?? b.files,
+});
 
 /** isDraftKey says whether a key of the storage is part of a draft. @param {string | null} key */
 export const isDraftKey = (key) => /\/(draft|target) /.test(key ?? '');

@@ -10,10 +10,17 @@ let loading = null;
 const fetchTable = async (cache) => (await fetch('/emoji.json', { cache, signal: AbortSignal.timeout(20000) })).json();
 
 /** loadEmoji never fails. Without a server the table stays empty, and the next call tries again. */
-export const loadEmoji = () => loading ??= fetchTable('default').catch(() => fetchTable('force-cache')).then((table) => {
-  people = table.people;
-  for (const [emoji, names] of Object.entries(table.names)) for (const name of names.split(' ')) byName.set(name, emoji);
-}).catch(() => { loading = null; });
+export const loadEmoji = () =>
+  (loading ??= fetchTable('default')
+    .catch(() => fetchTable('force-cache'))
+    .then((table) => {
+      people = table.people;
+      for (const [emoji, names] of Object.entries(table.names))
+        for (const name of names.split(' ')) byName.set(name, emoji);
+    })
+    .catch(() => {
+      loading = null;
+    }));
 
 /** emojiNamed follows realnet/emoji. @param {string} name */
 export function emojiNamed(name, tone = 0) {

@@ -24,9 +24,18 @@ export async function admit(room, name, add) {
   const [isShown, label] = [thisDialog(), `Add to ${titleOf(room)}`];
   await askAbout([name], askNow);
   if (!personOf(name)?.guest) return grant(name, label, add);
-  const warning = `${labelOf(name)} is a guest from outside the team, and will read all that `
-    + (room.private && !room.sharedHistory ? `is said in ${titleOf(room)} from now on.` : `was ever said in ${titleOf(room)}.`);
+  const warning =
+    `${labelOf(name)} is a guest from outside the team, and will read all that ` +
+    (room.private && !room.sharedHistory
+      ? `is said in ${titleOf(room)} from now on.`
+      : `was ever said in ${titleOf(room)}.`);
   if (!isShown()) throw new Error(`${labelOf(name)} is a guest. Nothing was changed.`);
   const who = hasLevel8() || room.owner ? 'You' : 'Only somebody who manages the room';
-  return confirm('Add a guest?', `${warning} ${who} can remove them again, under Details.`, 'Add the guest', () => grant(name, label, add), '.primary');
+  return confirm(
+    'Add a guest?',
+    `${warning} ${who} can remove them again, under Details.`,
+    'Add the guest',
+    () => grant(name, label, add),
+    '.primary',
+  );
 }

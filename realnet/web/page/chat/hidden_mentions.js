@@ -30,7 +30,10 @@ export function markSeen(replies) {
 }
 
 /** isHidden says whether only the line leads to a mention behind the conversation's mark. @param {Received.Message} m */
-const isHidden = (m) => m.placement === 'PLACEMENT_THREAD' && !seen.has(m.index) && !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
+const isHidden = (m) =>
+  m.placement === 'PLACEMENT_THREAD' &&
+  !seen.has(m.index) &&
+  !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
 
 /** fetchUnread gives the oldest first. The list also has the mentions in other conversations. @param {Conversation} c */
 async function fetchUnread(c) {
@@ -61,14 +64,32 @@ async function render() {
   const all = c ? await unreadMentions(c) : [];
   if (c !== state.open) return;
   const hidden = all.filter(({ m }) => isHidden(m));
-  const shown = c && unreadIn(c) > MANY && hidden.length === 0 ? all.filter(({ m }) => m.placement !== 'PLACEMENT_THREAD' && !m.unsent) : hidden;
-  reconcile($('hidden-mentions'), shown.slice(0, 1), () => shown.map(({ m }) => m.index).join(), ({ m, author }) => el('div.absent',
-    el('p', nameOf(author), ` mentioned you ${isHidden(m) ? 'in a thread' : 'further down'}. `,
-      el('a', { href: linkToMessage(m) }, 'Show it'), shown.length > 1 && ` (${shown.length - 1} more)`),
-    isHidden(m) && button('Dismiss', () => markSeen(hidden.map((mention) => mention.m)), '.quiet')));
+  const shown =
+    c && unreadIn(c) > MANY && hidden.length === 0
+      ? all.filter(({ m }) => m.placement !== 'PLACEMENT_THREAD' && !m.unsent)
+      : hidden;
+  reconcile(
+    $('hidden-mentions'),
+    shown.slice(0, 1),
+    () => shown.map(({ m }) => m.index).join(),
+    ({ m, author }) =>
+      el(
+        'div.absent',
+        el(
+          'p',
+          nameOf(author),
+          ` mentioned you ${isHidden(m) ? 'in a thread' : 'further down'}. `,
+          el('a', { href: linkToMessage(m) }, 'Show it'),
+          shown.length > 1 && ` (${shown.length - 1} more)`,
+        ),
+        isHidden(m) && button('Dismiss', () => markSeen(hidden.map((mention) => mention.m)), '.quiet'),
+      ),
+  );
 }
 
-on('erased', () => { asked = null; });
+on('erased', () => {
+  asked = null;
+});
 on('opened', render);
 on('seen', render);
 on('changed', (c) => c === state.open && render());

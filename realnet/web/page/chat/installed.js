@@ -21,9 +21,17 @@ export function showBadge(count) {
 // clearNotifications is for a browser in which nobody is signed in.
 export function clearNotifications() {
   showBadge(0);
-  workers?.getRegistration().then((registration) => registration?.getNotifications()).then((all) => all?.forEach((shown) => shown.close())).catch(() => {});
+  workers
+    ?.getRegistration()
+    .then((registration) => registration?.getNotifications())
+    .then((all) => all?.forEach((shown) => shown.close()))
+    .catch(() => {});
   // The cluster may not know that the device has gone. The choice stays, so the next sign-in subscribes again.
-  workers?.getRegistration().then((registration) => registration?.pushManager?.getSubscription()).then((held) => held?.unsubscribe()).catch(() => {});
+  workers
+    ?.getRegistration()
+    .then((registration) => registration?.pushManager?.getSubscription())
+    .then((held) => held?.unsubscribe())
+    .catch(() => {});
   window.caches?.delete('notified').catch(() => {});
 }
 

@@ -18,7 +18,12 @@ const isApple = /Mac|iP/.test(navigator.platform); // there Ctrl+K deletes the r
  * @param {KeyboardEvent} event
  */
 function isSearchKey({ key, code, ctrlKey, metaKey, altKey, shiftKey }) {
-  return (metaKey || (ctrlKey && !isApple)) && !altKey && !shiftKey && (/^[ -~]$/.test(key) ? key.toLowerCase() === 'k' : code === 'KeyK');
+  return (
+    (metaKey || (ctrlKey && !isApple)) &&
+    !altKey &&
+    !shiftKey &&
+    (/^[ -~]$/.test(key) ? key.toLowerCase() === 'k' : code === 'KeyK')
+  );
 }
 
 /** @param {number} step */
@@ -33,7 +38,9 @@ function markRead(timeline) {
   const c = state.open;
   if (!c?.member || c.unread + c.mentions === 0) return;
   timeline.showLatest();
-  run({ markRead: { in: { id: c.id }, seq: c.last } }, null, aboutMessage({ index: c.lastIndex })).then(() => speak(`${titleOf(c)} is marked as read.`));
+  run({ markRead: { in: { id: c.id }, seq: c.last } }, null, aboutMessage({ index: c.lastIndex })).then(() =>
+    speak(`${titleOf(c)} is marked as read.`),
+  );
 }
 
 /** @typedef {{composer: Composer, timeline: Timeline, thread: ThreadPane | null, threads: ThreadsView | null}} Panes the last two are null until they are opened */
@@ -85,6 +92,7 @@ export function listenForKeys(panes) {
       (event.shiftKey ? goToUnread : changeConversation)(step);
     }
     const isLetter = /^\S$/u.test(event.key) && !event.ctrlKey && !event.metaKey;
-    if (isLetter && !(/** @type {Element} */ (event.target).closest('input, textarea'))) composerAt(event.target, panes).focus();
+    if (isLetter && !(/** @type {Element} */ (event.target).closest('input, textarea')))
+      composerAt(event.target, panes).focus();
   });
 }

@@ -25,27 +25,42 @@ export class LinkedMessages {
     this.#changed = changed;
     on('push', (push) => {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
-      if (m) this.#renew((link) => link.conversation === m.conversation && link.seq === m.seq, (old) => old && m);
-      if (push.event.kind === 'EVENT_KIND_CATCH_UP') this.#renew((link) => link.conversation === push.event.conversation, keep);
+      if (m)
+        this.#renew(
+          (link) => link.conversation === m.conversation && link.seq === m.seq,
+          (old) => old && m,
+        );
+      if (push.event.kind === 'EVENT_KIND_CATCH_UP')
+        this.#renew((link) => link.conversation === push.event.conversation, keep);
     });
     // An answer that is on its way may be older than the change.
-    on('changed', (c) => this.#renew(({ conversation, seq, m }) => conversation === c.id && (!m || c.gone || seq < c.first)));
+    on('changed', (c) =>
+      this.#renew(({ conversation, seq, m }) => conversation === c.id && (!m || c.gone || seq < c.first)),
+    );
     on('erased', (isErased) => this.#renew(({ m }) => !m || isErased(m)));
     on('reconnected', () => this.#renew(() => true, keep));
     // A room that one has not joined sends no events.
-    setInterval(() => document.hidden || this.#renew(({ m }) => m && !joined().some((c) => c.id === m.conversation), keep), 15000);
+    setInterval(
+      () => document.hidden || this.#renew(({ m }) => m && !joined().some((c) => c.id === m.conversation), keep),
+      15000,
+    );
   }
 
   clear = () => this.#links.clear();
 
   /** of gives the messages that are at hand, and asks for the others. @param {string} body */
   of(body) {
-    const hashes = body.includes('#/c/') ? parse(body).flatMap((line) => line.spans.flatMap((span) => ownHash(span.target) || [])) : [];
-    return [...new Set(hashes)].filter((hash) => TO_MESSAGE.test(hash)).slice(0, MAX_QUOTES).flatMap((hash) => {
-      const [, conversation, seq] = hash.match(TO_MESSAGE)?.map(Number) ?? [];
-      if (conversation && seq && !this.#links.has(hash)) this.#fetch(hash, { conversation, seq });
-      return this.#links.get(hash)?.m ?? [];
-    });
+    const hashes = body.includes('#/c/')
+      ? parse(body).flatMap((line) => line.spans.flatMap((span) => ownHash(span.target) || []))
+      : [];
+    return [...new Set(hashes)]
+      .filter((hash) => TO_MESSAGE.test(hash))
+      .slice(0, MAX_QUOTES)
+      .flatMap((hash) => {
+        const [, conversation, seq] = hash.match(TO_MESSAGE)?.map(Number) ?? [];
+        if (conversation && seq && !this.#links.has(hash)) this.#fetch(hash, { conversation, seq });
+        return this.#links.get(hash)?.m ?? [];
+      });
   }
 
   /** @param {(link: Link) => unknown} isStale @param {typeof keep} [meanwhile] gives what is quoted until the answer comes */
@@ -60,7 +75,9 @@ export class LinkedMessages {
   /** @param {string} hash @param {Link} link */
   async #fetch(hash, link) {
     this.#links.set(hash, link);
-    const reply = await askNow({ history: { conversation: link.conversation, after: link.seq - 1, limit: 1 } }).catch(() => undefined);
+    const reply = await askNow({ history: { conversation: link.conversation, after: link.seq - 1, limit: 1 } }).catch(
+      () => undefined,
+    );
     if (state.online) link.m = reply && threadMessages(reply.thread).find((m) => m.seq === link.seq);
     this.#changed();
   }

@@ -4,7 +4,8 @@
 const CLOSERS = { '(': ')', '[': ']', '{': '}' };
 const ENDS = /[^!-~\p{L}\p{M}\p{N}]|[<>"`]/u;
 const WITHIN_WORD = /^[\p{L}\p{N}][–’·・][\p{L}\p{N}]$/u;
-const UNSPACED = /(?=[\p{L}\p{N}])[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3000-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff00-\uffef\u{20000}-\u{3ffff}]/u;
+const UNSPACED =
+  /(?=[\p{L}\p{N}])[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3000-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff00-\uffef\u{20000}-\u{3ffff}]/u;
 const BEGINS_PART = /(?:[/=#_+:-]|_\(|(?:^|\/)www\.)[^を]$/u;
 const NOT_IN_HOST = /[,;!'*|(]/;
 const HOST = /^(?:[^/?#\\@]*@)?(?:\[[\da-fA-F:.]+\]|[\p{L}\p{N}][^/?#\\@:[\]]*)(?::\d*)?(?:[/?#]|$)/u;

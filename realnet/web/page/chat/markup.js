@@ -6,9 +6,11 @@ import { isLink, linkAt } from './links.js';
 /** @typedef {{kind: string, marker: string, spans: Span[]}} Line */
 
 // The pieces that decide who is mentioned, as in core/chat/mention.go: code block, code, [label](url), address, @name.
-const PIECES = /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
+const PIECES =
+  /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
 // Between them: a line's beginning, emoji, #room, and the marks of styles.
-const MARKS = /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#(?=(?:\p{N}[\p{N}._-]*)?\p{L})[\p{L}\p{M}\p{N}._-]*[\p{L}\p{M}\p{N}]|\*+|_+|~+/gu;
+const MARKS =
+  /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#(?=(?:\p{N}[\p{N}._-]*)?\p{L})[\p{L}\p{M}\p{N}._-]*[\p{L}\p{M}\p{N}]|\*+|_+|~+/gu;
 /** @type {Record<string, number | undefined>} 1 is bold, 2 italic, 4 struck */
 const STYLES = { '*': 1, '**': 1, '***': 3, _: 2, '~': 4, '~~': 4 };
 const BEFORE_STYLE = /(?:[\t\n ([{>"'*_~]|[^\0-\x7f\p{L}\p{M}\p{N}])$/u;
@@ -21,19 +23,27 @@ const nameIn = (word) => word.match(/^[a-z\d](?:.*[a-z\d])?/i)?.[0] ?? '';
 const afterAts = (text) => [...text.matchAll(PIECES)].flatMap((piece) => piece[6]?.toLowerCase() ?? []);
 
 /** mentionedNames gives each name once, in lower case. @param {string} text */
-export const mentionedNames = (text) => [...new Set(afterAts(text).map(nameIn))].filter((name) => name && name.length <= 32);
+export const mentionedNames = (text) =>
+  [...new Set(afterAts(text).map(nameIn))].filter((name) => name && name.length <= 32);
 
 /** mentions follows chat.Mentions. @param {string} text @param {string} name */
-export const mentions = (text, name) => afterAts(text).some((word) => [word, nameIn(word)].includes(name.toLowerCase()));
+export const mentions = (text, name) =>
+  afterAts(text).some((word) => [word, nameIn(word)].includes(name.toLowerCase()));
 
 /** placesOfAts gives where a name in any script may begin, outside code and links. @param {string} text */
-export const placesOfAts = (text) => [...text.replace(PIECES, (piece) => (piece[0] === '@' ? piece : ' '.repeat(piece.length))).matchAll(/(?<![a-z\d])@/gi)].map((at) => at.index);
+export const placesOfAts = (text) =>
+  [
+    ...text
+      .replace(PIECES, (piece) => (piece[0] === '@' ? piece : ' '.repeat(piece.length)))
+      .matchAll(/(?<![a-z\d])@/gi),
+  ].map((at) => at.index);
 
 /** endsInBlock says that a code block has begun and not ended. @param {string} text */
 export const endsInBlock = (text) => text.split(/`{3,}/).length % 2 === 0;
 
 /** endsInCode says the same of any code. @param {string} text */
-export const endsInCode = (text) => endsInBlock(text) || (text.split(/`{3,}|\n/).at(-1) ?? '').split('`').length % 2 === 0;
+export const endsInCode = (text) =>
+  endsInBlock(text) || (text.split(/`{3,}|\n/).at(-1) ?? '').split('`').length % 2 === 0;
 
 // BROADCASTS are the names that mention many members at once.
 export const BROADCASTS = ['channel', 'everyone', 'here'];
@@ -57,7 +67,7 @@ export function parse(typed) {
 
   /** @param {string} kind */
   function begin(kind, marker = '') {
-    lines.push({ kind, marker, spans: spans = [] });
+    lines.push({ kind, marker, spans: (spans = []) });
     open = {};
   }
 
@@ -77,7 +87,13 @@ export function parse(typed) {
       open[mark] = undefined;
       done += mark.length;
     } else {
-      if (bits && BEFORE_STYLE.test(before) && /^[^\t\n )\]},;./]/.test(after) && !/^(["'])\1/.test(before.slice(-1) + after)) open[mark] = spans.length;
+      if (
+        bits &&
+        BEFORE_STYLE.test(before) &&
+        /^[^\t\n )\]},;./]/.test(after) &&
+        !/^(["'])\1/.test(before.slice(-1) + after)
+      )
+        open[mark] = spans.length;
       add('text', mark);
     }
   }
@@ -90,7 +106,8 @@ export function parse(typed) {
       if (mark[0] === '\n') {
         begin(quote ? 'quote' : item ? 'item' : 'text', item);
         done += mark.length;
-      } else if (mark[0] === ':') for (const [name] of mark.matchAll(/:[^:]+:(?::skin-tone-[2-6]:)?/g)) add('emoji', name);
+      } else if (mark[0] === ':')
+        for (const [name] of mark.matchAll(/:[^:]+:(?::skin-tone-[2-6]:)?/g)) add('emoji', name);
       else if (mark[0] === '#') add('name', mark);
       else style(mark, done);
     }
@@ -111,7 +128,7 @@ export function parse(typed) {
   for (const { 0: piece, 1: block, 3: code, 4: label, 5: url, 6: word, index } of text.matchAll(PIECES)) {
     prose(index);
     if (block) {
-      const language = block.endsWith('\n') && block.match(/^[\w+-]+(?=\n.)/s)?.[0] || '';
+      const language = (block.endsWith('\n') && block.match(/^[\w+-]+(?=\n.)/s)?.[0]) || '';
       begin('code', language);
       add('code', block.slice(language.length).replace(/^\n|\n$/g, ''), '', piece.length);
       for (begin('text'); text[done] === ' ';) done++;

@@ -18,7 +18,9 @@ const MAX_NAMES = 10; // of one text; each costs a query
 /** @param {Conversation} room @param {string[]} names */
 async function notMembers(room, names) {
   const reply = await ask({ listMembers: { room: { id: room.id } } }).catch(() => null); // the room may be gone
-  return reply ? names.filter((name) => !reply.listing.members.some((m) => m.name.toLowerCase() === name.toLowerCase())) : [];
+  return reply
+    ? names.filter((name) => !reply.listing.members.some((m) => m.name.toLowerCase() === name.toLowerCase()))
+    : [];
 }
 
 /** @param {Conversation} room @returns {string[]} */
@@ -35,30 +37,49 @@ export class MentionHint {
     if (c.id === was.id && c.members === was.members && isWritable(c) === isWritable(was)) return;
     this.#render();
     const names = absentFrom(c);
-    if (names.length > 0) notMembers(c, names).then((still) => this.#drop(c, names.filter((name) => !still.includes(name))));
+    if (names.length > 0)
+      notMembers(c, names).then((still) =>
+        this.#drop(
+          c,
+          names.filter((name) => !still.includes(name)),
+        ),
+      );
   }
 
   /** check looks at a text that the user has sent to c. @param {Conversation} c @param {string} text @param {string} [replaced] the text before an edit */
   async check(c, text, replaced) {
     const earlier = [state.me.name.toLowerCase(), ...mentionedNames(replaced ?? '')];
     const added = mentionedNames(text).filter((name) => !earlier.includes(name));
-    if (replaced && added.length > 0) toast(`An edit notifies nobody. Mention ${listed(added.slice(0, MAX_NAMES).map((name) => `@${name}`))} again in a new message.`);
+    if (replaced && added.length > 0)
+      toast(
+        `An edit notifies nobody. Mention ${listed(added.slice(0, MAX_NAMES).map((name) => `@${name}`))} again in a new message.`,
+      );
     const names = added.filter((name) => !isBroadcast(name));
-    const outside = isRoom(c) ? [] : names.filter((name) => personOf(name) && !c.name.toLowerCase().split(',').includes(name));
-    if (outside.length > 0) toast(`${listed(outside.slice(0, MAX_NAMES).map(labelOf))} cannot read this conversation, and will not be told.`);
+    const outside = isRoom(c)
+      ? []
+      : names.filter((name) => personOf(name) && !c.name.toLowerCase().split(',').includes(name));
+    if (outside.length > 0)
+      toast(`${listed(outside.slice(0, MAX_NAMES).map(labelOf))} cannot read this conversation, and will not be told.`);
     if (!isRoom(c) || names.length === 0) return;
     const absent = [];
     const unknown = [];
     const nonMembers = await notMembers(c, names);
     for (const name of nonMembers.slice(0, MAX_NAMES)) {
-      const account = (await ask({ list: { prefix: name, limit: 1 } })).page.names.find((o) => o.toLowerCase() === name);
+      const account = (await ask({ list: { prefix: name, limit: 1 } })).page.names.find(
+        (o) => o.toLowerCase() === name,
+      );
       if (!account) unknown.push(`@${name}`);
       else if (!personOf(account)?.suspended) absent.push(account);
     }
-    if (unknown.length > 0) toast(`${listed(unknown)} reached nobody: no account has that name.${unknown.includes('@all') ? ' To reach all members, write @channel.' : ''}`);
+    if (unknown.length > 0)
+      toast(
+        `${listed(unknown)} reached nobody: no account has that name.${unknown.includes('@all') ? ' To reach all members, write @channel.' : ''}`,
+      );
     this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
     if (replaced || unknown.length > 0) return; // that toast stays
-    const away = names.filter((name) => (nonMembers.includes(name) ? personOf(name)?.suspended : whoCannotRead([name]))).slice(0, MAX_NAMES);
+    const away = names
+      .filter((name) => (nonMembers.includes(name) ? personOf(name)?.suspended : whoCannotRead([name])))
+      .slice(0, MAX_NAMES);
     await askAbout(away); // they may have come meanwhile
     if (whoCannotRead(away)) toast(whoCannotRead(away));
   }
@@ -72,14 +93,19 @@ export class MentionHint {
 
   /** @param {Conversation} room @param {string[]} names */
   #drop(room, names) {
-    this.#set(room, absentFrom(room).filter((name) => !names.includes(name)));
+    this.#set(
+      room,
+      absentFrom(room).filter((name) => !names.includes(name)),
+    );
   }
 
   /** @param {Conversation} room @param {string} user */
   async #add(room, user) {
     await changeRoom('INVITE', room, { user });
     this.#drop(room, [user]);
-    toast(`${labelOf(user)} is in ${room.name}. ${room.private && !room.sharedHistory ? 'New members do not see earlier messages: write it again.' : `To notify them, mention @${user} again.`}`);
+    toast(
+      `${labelOf(user)} is in ${room.name}. ${room.private && !room.sharedHistory ? 'New members do not see earlier messages: write it again.' : `To notify them, mention @${user} again.`}`,
+    );
   }
 
   #render() {
@@ -87,11 +113,21 @@ export class MentionHint {
     const names = isWritable(room) ? absentFrom(room) : [];
     const addable = state.me.guest ? [] : names;
     const labels = listed(names.map(labelOf));
-    fill(this.element, names.length > 0 && [
-      el('p', `${labels} ${names.length === 1 ? 'is' : 'are'} not here.`, addable.length > 0 && ` Add ${names.length === 1 ? labels : 'them'}?`,
-        el('small', `People who are not in ${room.name} are not told of a mention.`)),
-      el('div.buttons', addable.map((name) => button(`Add ${labelOf(name)}`, () => admit(room, name, () => this.#add(room, name)))),
-        button('Dismiss', () => this.#set(room, []), '.quiet')),
-    ]);
+    fill(
+      this.element,
+      names.length > 0 && [
+        el(
+          'p',
+          `${labels} ${names.length === 1 ? 'is' : 'are'} not here.`,
+          addable.length > 0 && ` Add ${names.length === 1 ? labels : 'them'}?`,
+          el('small', `People who are not in ${room.name} are not told of a mention.`),
+        ),
+        el(
+          'div.buttons',
+          addable.map((name) => button(`Add ${labelOf(name)}`, () => admit(room, name, () => this.#add(room, name)))),
+          button('Dismiss', () => this.#set(room, []), '.quiet'),
+        ),
+      ],
+    );
   }
 }

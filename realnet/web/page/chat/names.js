@@ -20,7 +20,10 @@ export const isBroadcast = (name) => hasBroadcasts() && BROADCASTS.includes(name
 export function renderName(typed) {
   const name = typed.slice(1);
   if (typed[0] === '@' && isBroadcast(name)) return el('span.named.me', { dir: 'ltr' }, typed);
-  const node = typed[0] === '#' ? el('a', { dir: 'ltr' }, typed) : el('a', { title: typed, dir: 'ltr', onclick: (event) => openCard(event, name) }, '@', nameOf(name));
+  const node =
+    typed[0] === '#'
+      ? el('a', { dir: 'ltr' }, typed)
+      : el('a', { title: typed, dir: 'ltr', onclick: (event) => openCard(event, name) }, '@', nameOf(name));
   node.dataset.name = typed.normalize().toLowerCase();
   if (typed[0] === '#') lookSoon();
   mark(node);
@@ -44,13 +47,24 @@ function lookSoon() {
   timer ||= setTimeout(async () => {
     timer = 0;
     const at = Date.now();
-    const names = new Set(shown().map((node) => node.dataset.name ?? '').filter((name) => name[0] === '#' && at - (rooms.get(name)?.at ?? 0) > FRESH_MS));
-    await Promise.all([...names].slice(-PER_LOOK).map(async (name) => {
-      const room = { id: 0, ...rooms.get(name), at };
-      rooms.set(name, room);
-      Object.assign(room, await askNow({ listConversations: { only: { name } } })
-        .then(({ listing }) => ({ id: listing.conversations[0].id }), () => (state.online ? { id: 0 } : { at: 0 })));
-    }));
+    const names = new Set(
+      shown()
+        .map((node) => node.dataset.name ?? '')
+        .filter((name) => name[0] === '#' && at - (rooms.get(name)?.at ?? 0) > FRESH_MS),
+    );
+    await Promise.all(
+      [...names].slice(-PER_LOOK).map(async (name) => {
+        const room = { id: 0, ...rooms.get(name), at };
+        rooms.set(name, room);
+        Object.assign(
+          room,
+          await askNow({ listConversations: { only: { name } } }).then(
+            ({ listing }) => ({ id: listing.conversations[0].id }),
+            () => (state.online ? { id: 0 } : { at: 0 }),
+          ),
+        );
+      }),
+    );
     shown().forEach(mark);
     if (names.size > PER_LOOK && state.online) setTimeout(lookSoon, 3000);
   }, 50);

@@ -16,7 +16,9 @@ async function lookUp(name, query = askNow) {
   const { thread: t } = await query({ history: { with: name, after: Number.MAX_SAFE_INTEGER, limit: 1 } });
   return {
     uid: t.memberA === state.me.uid ? t.memberB : t.memberA,
-    warning: t.namesake ? `${name} is a new account. An earlier one of that name was deleted on ${day(t.namesake)}.` : '',
+    warning: t.namesake
+      ? `${name} is a new account. An earlier one of that name was deleted on ${day(t.namesake)}.`
+      : '',
   };
 }
 
@@ -46,10 +48,14 @@ export async function grant(name, label, action) {
  * @param {HTMLElement} place @param {Conversation} c
  */
 export async function showNamesake(place, c) {
-  const shown = place.dataset.partner = `${c.partner} ${c.group && !c.id ? c.name : ''}`;
+  const shown = (place.dataset.partner = `${c.partner} ${c.group && !c.id ? c.name : ''}`);
   fill(place);
   const names = c.group && !c.id ? othersIn(c) : isRoom(c) || !c.partner ? [] : [c.name];
   // the account is deleted
   const found = await Promise.all(names.map((name) => lookUp(name, ask).catch(() => undefined)));
-  if (place.dataset.partner === shown) fill(place, found.map((f) => f?.warning && (c.group || f.uid === c.partner) && el('p', { role: 'alert' }, f.warning)));
+  if (place.dataset.partner === shown)
+    fill(
+      place,
+      found.map((f) => f?.warning && (c.group || f.uid === c.partner) && el('p', { role: 'alert' }, f.warning)),
+    );
 }

@@ -11,20 +11,26 @@ let startTimer = 0;
 /** @param {HTMLLinkElement} link */
 async function fetchFile(link) {
   const url = link.getAttribute('href') ?? '';
-  const kept = navigator.serviceWorker?.controller && await caches.match(url, { ignoreVary: true }).catch(() => null);
+  const kept = navigator.serviceWorker?.controller && (await caches.match(url, { ignoreVary: true }).catch(() => null));
   if (!kept) await window.Start?.download({ url, integrity: link.integrity });
 }
 
 /** addLink returns when a style sheet is in force. @param {HTMLLinkElement} link */
 function addLink(link) {
   const copy = document.head.appendChild(document.importNode(link));
-  return link.rel === 'stylesheet'
-    && new Promise((resolve, reject) => Object.assign(copy, { onload: resolve, onerror: () => reject(new Error('Parley could not load its styles.')) }));
+  return (
+    link.rel === 'stylesheet' &&
+    new Promise((resolve, reject) =>
+      Object.assign(copy, { onload: resolve, onerror: () => reject(new Error('Parley could not load its styles.')) }),
+    )
+  );
 }
 
 /** @param {string} part */
-const linksOf = (part) => [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')]
-  .filter((link) => link.getAttribute('href')?.includes(`/parts/${part}/`));
+const linksOf = (part) =>
+  [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')].filter((link) =>
+    link.getAttribute('href')?.includes(`/parts/${part}/`),
+  );
 const sharedLinks = linksOf('shared'); // files_shared.go makes this part, from which all others import
 
 /**
@@ -35,10 +41,16 @@ export function loader(part, start) {
   /** @type {Promise<T> | null} */
   let loading = null;
   const links = [...sharedLinks, ...linksOf(part)];
-  return () => loading ??= Promise.all(links.map(fetchFile)).then(() => Promise.all(links.map(addLink))).then(start).catch((error) => {
-    loading = null;
-    throw new Error(`${error.message} If trying again does not help, or the servers were upgraded, reload the page.`);
-  });
+  return () =>
+    (loading ??= Promise.all(links.map(fetchFile))
+      .then(() => Promise.all(links.map(addLink)))
+      .then(start)
+      .catch((error) => {
+        loading = null;
+        throw new Error(
+          `${error.message} If trying again does not help, or the servers were upgraded, reload the page.`,
+        );
+      }));
 }
 
 export const administration = loader('admin', () => import('../parts/admin/admin.js'));
@@ -52,7 +64,7 @@ export const threading = loader('thread', () => import('../parts/thread/thread.j
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
 const writing = loader('writing', () => import('../parts/writing/writing.js'));
 export const showHelp = async () => (await writing()).showHelp();
-export const fileViews = loader('files', async () => views = await import('../parts/files/files.js'));
+export const fileViews = loader('files', async () => (views = await import('../parts/files/files.js')));
 /** @type {typeof import('../parts/files/files.js') | undefined} */
 let views;
 
@@ -75,13 +87,21 @@ function startListeners() {
 
 // prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
 // It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages, writing for keys, and erasure.
-export const prefetch = () => Promise.allSettled([uploading(), startListeners(), ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile)]);
+export const prefetch = () =>
+  Promise.allSettled([
+    uploading(),
+    startListeners(),
+    ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile),
+  ]);
 
 // showSearch opens its field at once, so that no key is lost while the rest loads.
 export function showSearch() {
   const meanwhile = { edited: false, entered: false };
-  const node = form(field('Room, person or words', 'words', { maxLength: 256, value: remembered('search'), enterKeyHint: 'go' }),
-    'Search', async (values) => (await finding()).search(values));
+  const node = form(
+    field('Room, person or words', 'words', { maxLength: 256, value: remembered('search'), enterKeyHint: 'go' }),
+    'Search',
+    async (values) => (await finding()).search(values),
+  );
   const [input] = textFields(node);
   input.oninput = () => {
     Object.assign(meanwhile, { edited: true, entered: false });
@@ -112,7 +132,14 @@ export async function showAdministration(section) {
   }
   const admin = await administration().catch((/** @type {Error} */ error) => {
     shown = null;
-    fill(body, el('div.parts', el('p.error', { role: 'alert' }, error.message), button('Try again', () => showAdministration(section))));
+    fill(
+      body,
+      el(
+        'div.parts',
+        el('p.error', { role: 'alert' }, error.message),
+        button('Try again', () => showAdministration(section)),
+      ),
+    );
   });
   if (admin && !signal.aborted) admin.showSection(section, signal);
 }

@@ -30,12 +30,23 @@ function render() {
   if (!box) return;
   const texts = textsIn(box);
   const shown = texts.filter((line) => line.code || !state.online || Math.abs(Date.now() - line.added) >= QUIET_MS);
-  const inThread = shown.filter((line) => state.thread && line.root === state.thread && !hasLeftThread(line) && line.conversation === state.open?.id);
-  renderList($('pending'), shown.filter((line) => !inThread.includes(line)));
+  const inThread = shown.filter(
+    (line) =>
+      state.thread && line.root === state.thread && !hasLeftThread(line) && line.conversation === state.open?.id,
+  );
+  renderList(
+    $('pending'),
+    shown.filter((line) => !inThread.includes(line)),
+  );
   renderList(pendingInThread, inThread);
   // the others need a look each
   const lost = texts.filter((line) => NOTICES[line.code ?? ''] && !line.files && !hasLeftThread(line));
-  reconcile($('notice'), box.notice ? [box.notice] : [], (code) => code + lost.map((line) => line.id), (code) => renderNotice(code, lost));
+  reconcile(
+    $('notice'),
+    box.notice ? [box.notice] : [],
+    (code) => code + lost.map((line) => line.id),
+    (code) => renderNotice(code, lost),
+  );
   clearTimeout(pendingTimer);
   if (shown.length < texts.length) pendingTimer = setTimeout(render, QUIET_MS);
 }
@@ -43,7 +54,12 @@ function render() {
 /** @param {HTMLElement} list @param {Line[]} lines */
 function renderList(list, lines) {
   const why = state.online && box?.waiting ? explain(box.waiting) : '';
-  reconcile(list, lines, (line) => [line.id, line.text, line.code || why, line.givenUp, addressee(line)].join(), (line) => renderLine(line, why));
+  reconcile(
+    list,
+    lines,
+    (line) => [line.id, line.text, line.code || why, line.givenUp, addressee(line)].join(),
+    (line) => renderLine(line, why),
+  );
 }
 
 /** @param {Line} line */
@@ -57,7 +73,7 @@ function addressee({ to = '', command }) {
 async function followRenames() {
   for (const line of (box ? textsIn(box) : []).filter(({ code, dseq }) => code || dseq === 0)) {
     const room = joined().find((c) => c.id === line.conversation && isRoom(c));
-    if (room && room.name !== line.to && line.at && await hasSurvived(line.at)) rename(line.id, room.name);
+    if (room && room.name !== line.to && line.at && (await hasSurvived(line.at))) rename(line.id, room.name);
   }
 }
 
@@ -73,16 +89,35 @@ on('opened', render);
 
 /** @param {string} code @param {Line[]} lost */
 function renderNotice(code, lost) {
-  const text = `${NOTICES[code]} Recent messages and changes may be gone. `
-    + `Repeat any recent ${state.me.admin ? 'offboarding, suspension, ' : ''}sign-out, deletion or change of password.`;
+  const text =
+    `${NOTICES[code]} Recent messages and changes may be gone. ` +
+    `Repeat any recent ${state.me.admin ? 'offboarding, suspension, ' : ''}sign-out, deletion or change of password.`;
   /** @param {typeof resend} action */
   const forAll = (action) => async () => {
     for (const line of lost) await action(line.id);
   };
-  return el('div.absent', el('p', text), el('div.buttons', lost.length > 1 && [
-    button(`Send ${lost.length} again`, forAll(resend)),
-    button(`Discard ${lost.length}`, () => confirm('Discard these texts?', 'This browser forgets them. That cannot be undone.', 'Discard', forAll(discard)), '.quiet'),
-  ], button('Dismiss', () => setNotice(''), '.quiet')));
+  return el(
+    'div.absent',
+    el('p', text),
+    el(
+      'div.buttons',
+      lost.length > 1 && [
+        button(`Send ${lost.length} again`, forAll(resend)),
+        button(
+          `Discard ${lost.length}`,
+          () =>
+            confirm(
+              'Discard these texts?',
+              'This browser forgets them. That cannot be undone.',
+              'Discard',
+              forAll(discard),
+            ),
+          '.quiet',
+        ),
+      ],
+      button('Dismiss', () => setNotice(''), '.quiet'),
+    ),
+  );
 }
 
 /** @param {Line} line @param {string} why */
@@ -91,12 +126,28 @@ function renderLine(line, why) {
   if (line.files) uploading().then((loaded) => loaded.showFiles(text, line));
   if (!line.code) {
     const status = line.givenUp ? 'Cancelling…' : `Pending: will be sent to ${addressee(line)} once. ${why}`;
-    return el('li', el('div', text, el('small', status)), !line.givenUp && button('Cancel', () => cancel(line.id), '.quiet'));
+    return el(
+      'li',
+      el('div', text, el('small', status)),
+      !line.givenUp && button('Cancel', () => cancel(line.id), '.quiet'),
+    );
   }
-  const moved = hasLeftThread(line) ? ' Its thread may be gone, so it would stand in the conversation, not in a thread.' : '';
+  const moved = hasLeftThread(line)
+    ? ' Its thread may be gone, so it would stand in the conversation, not in a thread.'
+    : '';
   const status = `${line.code === 'E_UNKNOWN' ? 'No answer for' : 'Not sent to'} ${addressee(line)}. ${explain(line.code, line)}${moved}`;
   speak(status);
-  return el('li.failed', el('div', text, el('small', status)),
+  return el(
+    'li.failed',
+    el('div', text, el('small', status)),
     button('Send again', () => resend(line.id)),
-    button('Discard', () => confirm('Discard this text?', 'This browser forgets it. That cannot be undone.', 'Discard', () => discard(line.id)), '.quiet'));
+    button(
+      'Discard',
+      () =>
+        confirm('Discard this text?', 'This browser forgets it. That cannot be undone.', 'Discard', () =>
+          discard(line.id),
+        ),
+      '.quiet',
+    ),
+  );
 }

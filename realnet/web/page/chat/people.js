@@ -23,7 +23,10 @@ const HOOK = / \(bot\)$/; // ends the name of a program that has no account, suc
 /** @type {Map<string, Person & {looks: string[]}>} by key. looks: the skeletons of its names, first that of the shown one */
 const people = new Map();
 /** @type {Map<string, number>} how many people have a name of each skeleton */
-const bearers = new Map([[skeleton('system'), 1], [skeleton('parley'), 1]]);
+const bearers = new Map([
+  [skeleton('system'), 1],
+  [skeleton('parley'), 1],
+]);
 /** @type {Map<string, number>} when each key was last asked about */
 const asked = new Map();
 /** @type {(() => unknown)[]} */
@@ -43,7 +46,12 @@ const keyOf = (name) => name.toLowerCase();
 export const runLevel7 = (command) => (knowsLevel7() ? runNow(command) : Promise.reject(new Refusal('E_BAD_REQUEST')));
 
 /** oneLine takes out of a typed or pasted name what servers refuse and nobody sees. @param {string} text */
-export const oneLine = (text) => text.replace(/[\p{Bidi_C}\u00ad\u200b\u2060\ufeff]/gu, '').replace(/\s+/g, ' ').trim().normalize();
+export const oneLine = (text) =>
+  text
+    .replace(/[\p{Bidi_C}\u00ad\u200b\u2060\ufeff]/gu, '')
+    .replace(/\s+/g, ' ')
+    .trim()
+    .normalize();
 
 // isDirectoryShort says that the page has the whole directory, and that one query reads it anew.
 export const isDirectoryShort = () => whole && people.size < PAGE;
@@ -89,7 +97,11 @@ function partsOf(name) {
 /** labelOf is for places that take only a string: "Zoë Müller", or "Zoë Müller (@zoe2)". @param {string} name */
 export function labelOf(name) {
   const [called, account] = partsOf(name);
-  return (RIGHT_TO_LEFT.test(called) ? isolated(called) : called) + (account && ` (${account})`) + (isBot(name) ? ' (bot)' : '');
+  return (
+    (RIGHT_TO_LEFT.test(called) ? isolated(called) : called) +
+    (account && ` (${account})`) +
+    (isBot(name) ? ' (bot)' : '')
+  );
 }
 
 /**
@@ -131,7 +143,8 @@ function draw(node) {
   const shown = [called, note, photo, bot].join('\n');
   if (drawn.get(node) === shown) return;
   drawn.set(node, shown);
-  if (!node.matches('.avatar')) return void fill(node, el('bdi', called), note && el('small', { dir: 'ltr' }, ` ${note}`), bot && botMark());
+  if (!node.matches('.avatar'))
+    return void fill(node, el('bdi', called), note && el('small', { dir: 'ltr' }, ` ${note}`), bot && botMark());
   fill(node, [...(called.match(/[\p{L}\p{N}]/u)?.[0] ?? name).toUpperCase()][0]);
   if (photo) withViews(node, (views) => drawn.get(node) === shown && views.showPhoto(node, photo));
 }
@@ -139,10 +152,19 @@ function draw(node) {
 const bound = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll('[data-person]')]);
 
 /** othersIn lists the accounts of a group, without the user's. @param {{name: string}} group */
-export const othersIn = ({ name }) => name.replace(/:\d+$/, '').split(',').filter((other) => other !== state.me.name);
+export const othersIn = ({ name }) =>
+  name
+    .replace(/:\d+$/, '')
+    .split(',')
+    .filter((other) => other !== state.me.name);
 
 /** titleOf is "#ops", "Zoë Müller" or "Ada, Bob". @param {{name: string}} c */
-export const titleOf = (c) => (isGroup(c) ? othersIn(c).map(labelOf).join(', ') : RIGHT_TO_LEFT.test(c.name) ? `#${isolated(c.name.slice(1))}` : labelOf(c.name));
+export const titleOf = (c) =>
+  isGroup(c)
+    ? othersIn(c).map(labelOf).join(', ')
+    : RIGHT_TO_LEFT.test(c.name)
+      ? `#${isolated(c.name.slice(1))}`
+      : labelOf(c.name);
 
 /** groupOf is "Group of 3". @param {{name: string}} group */
 export const groupOf = (group) => `Group of ${othersIn(group).length + 1}`;
@@ -180,7 +202,15 @@ export async function askAbout(names, query = ask) {
   for (let i = 0; i < keys.length; i += PER_QUERY) {
     const some = keys.slice(i, i + PER_QUERY);
     const { list } = (await query({ listPeople: { only: some.join(), limit: some.length } })).people;
-    if (some.filter((key) => put(key, list.find((p) => keyOf(p.name) === key))).length > 0) changed();
+    if (
+      some.filter((key) =>
+        put(
+          key,
+          list.find((p) => keyOf(p.name) === key),
+        ),
+      ).length > 0
+    )
+      changed();
   }
 }
 
@@ -254,7 +284,8 @@ export function showFromDirectory(title, show) {
     if (!isShown()) return null;
     const shown = show(loaded);
     const [input] = textFields($('dialog'));
-    if (typed && input) Object.assign(input, { value: input.value + typed }).dispatchEvent(new Event('input', { bubbles: true }));
+    if (typed && input)
+      Object.assign(input, { value: input.value + typed }).dispatchEvent(new Event('input', { bubbles: true }));
     await shown;
     return null;
   });
@@ -266,7 +297,10 @@ export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loa
 // last, as nothing waits for this long answer
 on('returning', () => knowsLevel7() && queueMicrotask(() => askAhead({ listPeople: {} })));
 on('online', () => {
-  if (knowsLevel7()) reading ??= readDirectory().catch(() => { reading = null; });
+  if (knowsLevel7())
+    reading ??= readDirectory().catch(() => {
+      reading = null;
+    });
   changed();
   refresh();
 });

@@ -8,21 +8,47 @@ import { run } from '../net/sender.js';
 import { askAbout, oneLine } from './people.js';
 
 const WISH = 'display name'; // in localStorage from the sign-up on, until a server has answered
-const SPELLED = /** @type {Record<string, string>} */ ({ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ð: 'd', þ: 'th', ı: 'i', ə: 'e', ħ: 'h' });
+const SPELLED = /** @type {Record<string, string>} */ ({
+  ß: 'ss',
+  æ: 'ae',
+  œ: 'oe',
+  ø: 'o',
+  ł: 'l',
+  đ: 'd',
+  ð: 'd',
+  þ: 'th',
+  ı: 'i',
+  ə: 'e',
+  ħ: 'h',
+});
 
 /** @param {string} name */
 export const isAccountName = (name) => /^[a-z0-9][\w.-]{0,31}$/i.test(name);
 
 /** propose makes "zoe.muller" of "Zoë Müller". It is empty for a name without Latin letters. @param {string} name */
 export function propose(name) {
-  const latin = name.normalize('NFKD').toLowerCase().replace(/[\p{M}'’]/gu, '').replace(/./g, (c) => SPELLED[c] ?? c);
-  return /[a-z]/.test(latin) ? (latin.match(/[a-z0-9]+(-[a-z0-9]+)*/g) ?? []).join('.').slice(0, 30).replace(/[.-]$/, '') : '';
+  const latin = name
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(/[\p{M}'’]/gu, '')
+    .replace(/./g, (c) => SPELLED[c] ?? c);
+  return /[a-z]/.test(latin)
+    ? (latin.match(/[a-z0-9]+(-[a-z0-9]+)*/g) ?? []).join('.').slice(0, 30).replace(/[.-]$/, '')
+    : '';
 }
 
 export function signupNames() {
-  const first = field('Name', 'name', { autocomplete: 'username', maxLength: 80 }, knowsLevel7() ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE);
+  const first = field(
+    'Name',
+    'name',
+    { autocomplete: 'username', maxLength: 80 },
+    knowsLevel7() ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE,
+  );
   const why = el('span');
-  const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [why, NAME_RULE]);
+  const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [
+    why,
+    NAME_RULE,
+  ]);
   const [[name], [account]] = [textFields(first), textFields(second)];
   let proposed = '';
   let taken = 0; // proposals that were refused
@@ -33,8 +59,11 @@ export function signupNames() {
     second.hidden = account.disabled = !knowsLevel7() || !typed || isAccountName(typed);
     name.autocomplete = second.hidden ? 'username' : 'name';
     const base = propose(typed);
-    if (account.value === proposed || !account.value) account.value = proposed = base && base + (taken ? taken + 1 : '');
-    why.textContent = base ? 'You sign in with it, and others mention you by it. ' : 'Choose one in Latin letters, to sign in with. ';
+    if (account.value === proposed || !account.value)
+      account.value = proposed = base && base + (taken ? taken + 1 : '');
+    why.textContent = base
+      ? 'You sign in with it, and others mention you by it. '
+      : 'Choose one in Latin letters, to sign in with. ';
   }
   name.oninput = () => {
     taken = 0;
@@ -67,7 +96,9 @@ on('listed', async () => {
   const [name, displayName] = JSON.parse(localStorage.getItem(WISH) ?? '[]');
   if (name !== state.me.name || isSetting || !knowsLevel7()) return;
   isSetting = true;
-  await run({ setProfile: { parts: 1, displayName } }).catch((error) => toast(`You are ${name}. Your display name was not saved: ${error.message}`));
+  await run({ setProfile: { parts: 1, displayName } }).catch((error) =>
+    toast(`You are ${name}. Your display name was not saved: ${error.message}`),
+  );
   localStorage.removeItem(WISH);
   await askAbout([name]);
 });

@@ -10,7 +10,7 @@ const ASK_AGAIN_MS = 7 * 24 * 3600 * 1000;
 async function persist() {
   if (Math.abs(Date.now() - Number(localStorage.getItem('asked to persist'))) < ASK_AGAIN_MS) return;
   localStorage.setItem('asked to persist', `${Date.now()}`);
-  if (!await navigator.storage.persisted()) await navigator.storage.persist();
+  if (!(await navigator.storage.persisted())) await navigator.storage.persist();
 }
 
 on('outbox', (box) => {

@@ -19,7 +19,8 @@ export const address = () => ((history.state?.account ?? accountKey()) === accou
 export const linkToThread = (id, root, seq) => `${linkTo(id)}/t/${root}${seq ? `/${seq}` : ''}`;
 
 /** linkToMessage leads into its thread if m is shown only there. @param {Received.Message} m */
-export const linkToMessage = (m) => (m.placement === 'PLACEMENT_THREAD' ? linkToThread(m.conversation, m.replyTo, m.seq) : linkTo(m.conversation, m.seq));
+export const linkToMessage = (m) =>
+  m.placement === 'PLACEMENT_THREAD' ? linkToThread(m.conversation, m.replyTo, m.seq) : linkTo(m.conversation, m.seq);
 
 /** goTo opens a link of the page, even if the address is the same already. @param {string} hash */
 export function goTo(hash) {

@@ -41,7 +41,7 @@ export const closeAdministration = () => goTo(shown.address || '#/');
 /** @param {boolean} [keepsList] the user has not asked for it, and may be looking at the phone's list */
 export async function route(keepsList) {
   const section = adminSection();
-  const lists = address() === THREADS && knowsLevel7() && await listing().catch(showError);
+  const lists = address() === THREADS && knowsLevel7() && (await listing().catch(showError));
   if (lists && address() !== THREADS) return; // the user has gone on
   if (lists) panes.threads ??= new lists.ThreadsView();
   else if (!section) return openConversation();
@@ -93,7 +93,7 @@ async function find() {
   if (!c) return {};
   const seq = Number(seqText) || undefined;
   const root = Number(rootText) || (seq ? await findRoot(c, seq) : 0);
-  const loaded = root && await threading().catch(showError);
+  const loaded = root && (await threading().catch(showError));
   if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
   const latest = joined().find((o) => o.id === c.id) ?? c; // a summary may have come meanwhile
   return root && !loaded ? { c: latest } : { c: latest, root, seq };
@@ -108,7 +108,11 @@ async function openConversation() {
   hideAdministration();
   panes.threads?.hide();
   $('talk').classList.remove('threads');
-  const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0, seq } = found instanceof Error ? {} : found;
+  const {
+    c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0),
+    root = 0,
+    seq,
+  } = found instanceof Error ? {} : found;
   hasNothing = !c;
   const showing = c ? show(c, root, seq) : showWelcome();
   if (found instanceof Refusal && found.code === 'E_NO_SUCH_USER') offerDraft(decoded(hash.slice('#/to/'.length)));
@@ -119,16 +123,23 @@ async function openConversation() {
 function offerDraft(name) {
   const c = { ...NO_CONVERSATION, name };
   const { text, files = [] } = loadDraft(c, 0);
-  const written = withFiles(text, files.map((f) => f.name));
-  if (written) confirm('Your draft is for an account that has gone', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
+  const written = withFiles(
+    text,
+    files.map((f) => f.name),
+  );
+  if (written)
+    confirm('Your draft is for an account that has gone', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
 }
 
 function showWelcome() {
   fill($('title'), 'Parley');
   recount();
-  timeline.showHeading(`Welcome to ${teamName()}`, state.me.guest
-    ? `You are a guest here. A room appears as soon as a member adds you to it. Your account’s name is ${state.me.name}.`
-    : 'Find a room, or write to somebody.');
+  timeline.showHeading(
+    `Welcome to ${teamName()}`,
+    state.me.guest
+      ? `You are a guest here. A room appears as soon as a member adds you to it. Your account’s name is ${state.me.name}.`
+      : 'Find a room, or write to somebody.',
+  );
 }
 
 /**
@@ -138,7 +149,8 @@ function showWelcome() {
 async function show(c, root, seq) {
   const isFirst = !shown.address;
   const isOpen = c.id > 0 && c.id === shown.id;
-  if (root && isOpen && !shown.root && !history.state?.visit) history.replaceState({ ...history.state, followsConversation: true }, '');
+  if (root && isOpen && !shown.root && !history.state?.visit)
+    history.replaceState({ ...history.state, followsConversation: true }, '');
   const visit = beginVisit(c, root, seq);
   const stays = isOpen && (root > 0 || (shown.root > 0 && (!seq || visit === shown.visit)));
   shown = { address: location.hash, id: c.id, root, visit: stays ? shown.visit : visit };

@@ -37,7 +37,8 @@ export const isMine = (m) => m.author === state.me.uid;
 const isRecent = (m) => Date.now() - m.date < EDIT_MS;
 
 /** @param {Message} m */
-export const isEditable = (m) => isMine(m) && m.body !== '' && !m.notice && (isRecent(m) || state.hello.policy.editAlways);
+export const isEditable = (m) =>
+  isMine(m) && m.body !== '' && !m.notice && (isRecent(m) || state.hello.policy.editAlways);
 
 /**
  * @param {Conversation} c @param {Message} m
@@ -51,11 +52,28 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
   const newDay = !previous || previous.day !== m.day;
   const pinnedBy = body && activity.pinnedBy;
   const refers = root ? !inThread && 'thread' : m.replyTo > 0 && 'quote';
-  const continues = !newDay && !previous.notice && previous.author === m.author && date - previous.date < GROUP_MS && previous.seq !== inThread;
+  const continues =
+    !newDay &&
+    !previous.notice &&
+    previous.author === m.author &&
+    date - previous.date < GROUP_MS &&
+    previous.seq !== inThread;
   const mentionable = !isMine(m) && (isRoom(c) || c.group);
   const thread = linkToThread(conversation, root || seq);
   return {
-    conversation, seq, index, author, name, date, body, program, newDay, isNew, pinnedBy, refers, thread,
+    conversation,
+    seq,
+    index,
+    author,
+    name,
+    date,
+    body,
+    program,
+    newDay,
+    isNew,
+    pinnedBy,
+    refers,
+    thread,
     notice: m.notice && body !== '',
     absent: !body && whyNoText(m, several),
     files: filesOf(m),
@@ -65,28 +83,53 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     edited: m.edited > 0,
     mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
     broadcasts: hasBroadcasts(),
-    answersMe: mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
+    answersMe:
+      mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
     quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
     linked: linked.map((other) => describeQuote(other, linkToMessage(other))),
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
     reactions: body ? activity.reactions.map(describeReaction) : [],
-    replies: !inThread && activity.replies > 0 && describeReplies({ ...activity, unread: activity.unread && newReplies(conversation, seq) }),
+    replies:
+      !inThread &&
+      activity.replies > 0 &&
+      describeReplies({ ...activity, unread: activity.unread && newReplies(conversation, seq) }),
     actions: actionsFor(c, m, inThread, pinnedBy !== ''),
   };
 }
 
 /** @param {Message} m @param {string} href */
-const describeQuote = ({ name, body, files, author, program, removedBy, authorErased, date }, href) => ({ href, name, body, files, author, program, removedBy, authorErased, date });
+const describeQuote = ({ name, body, files, author, program, removedBy, authorErased, date }, href) => ({
+  href,
+  name,
+  body,
+  files,
+  author,
+  program,
+  removedBy,
+  authorErased,
+  date,
+});
 
 /** @param {Received.Reaction} reaction */
 function describeReaction({ emoji, count: n, names, mine }) {
   const others = names.filter((name) => name !== state.me.name).map(labelOf);
   const unnamed = n - others.length - Number(mine);
-  return { emoji: asPicture(emoji), n, mine, who: listed([...mine ? ['You'] : [], ...others, ...unnamed > 0 ? [count(unnamed, 'other')] : []]) };
+  return {
+    emoji: asPicture(emoji),
+    n,
+    mine,
+    who: listed([...(mine ? ['You'] : []), ...others, ...(unnamed > 0 ? [count(unnamed, 'other')] : [])]),
+  };
 }
 
 /** @param {Received.Activity} activity */
-const describeReplies = ({ replies, repliers, lastReplyDate, unread }) => ({ n: replies, repliers, who: listed(repliers.map(labelOf)), last: when(lastReplyDate), unread });
+const describeReplies = ({ replies, repliers, lastReplyDate, unread }) => ({
+  n: replies,
+  repliers,
+  who: listed(repliers.map(labelOf)),
+  last: when(lastReplyDate),
+  unread,
+});
 
 /** @param {Conversation} c @param {Message} m @param {number} inThread @param {boolean} isPinned */
 function actionsFor(c, m, inThread, isPinned) {
@@ -127,20 +170,54 @@ export function renderRow(row, id, act) {
     const section = body.startsWith('A message was reported') ? 'reports' : 'cluster';
     const showAuthor = () => showPerson(name);
     const hasCard = !follows && row.author > 0 && hasAccount(name);
-    const picture = !follows && (fromServers ? avatar('✓!'[Number(isWarning)]) : Object.assign(avatarOf(name), hasCard && { onclick: showAuthor }));
+    const picture =
+      !follows &&
+      (fromServers
+        ? avatar('✓!'[Number(isWarning)])
+        : Object.assign(avatarOf(name), hasCard && { onclick: showAuthor }));
     const author = el(follows ? 'b.unseen' : 'b', fromServers ? name : authorOf(name, row.program));
     message.classList.toggle('follows', follows);
-    message.classList.toggle('mentioned', Boolean(row.answersMe || (row.mentionable && (mentions(body, row.mentionable) || (row.broadcasts && broadcastIn(body))))));
+    message.classList.toggle(
+      'mentioned',
+      Boolean(
+        row.answersMe ||
+        (row.mentionable && (mentions(body, row.mentionable) || (row.broadcasts && broadcastIn(body)))),
+      ),
+    );
     if (fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
-    fill(message, renderPin(row), picture, el('header', hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author, ' ', time),
+    fill(
+      message,
+      renderPin(row),
+      picture,
+      el(
+        'header',
+        hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author,
+        ' ',
+        time,
+      ),
       row.refers && body && renderQuote(row),
       body ? textOf(row) && renderFolded(row, id, act) : el('p.notice', row.absent),
-      row.linked.map((m) => el('a.quote.linked', { href: m.href }, el('b', authorOf(m.name, m.program), ' ', el('time', dateAndTime(m.date))), renderBrief(m, '…'))),
+      row.linked.map((m) =>
+        el(
+          'a.quote.linked',
+          { href: m.href },
+          el('b', authorOf(m.name, m.program), ' ', el('time', dateAndTime(m.date))),
+          renderBrief(m, '…'),
+        ),
+      ),
       row.files.length && renderFiles(row, id),
       isWarning && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
-      body && (row.edited || row.alsoIn) && el('small', row.edited && 'edited', row.edited && row.alsoIn && ' · ', row.alsoIn && ['Also sent to ', el('bdi', row.alsoIn)]),
+      body &&
+        (row.edited || row.alsoIn) &&
+        el(
+          'small',
+          row.edited && 'edited',
+          row.edited && row.alsoIn && ' · ',
+          row.alsoIn && ['Also sent to ', el('bdi', row.alsoIn)],
+        ),
       row.actions.includes('unsave') && el('small.saved', icon(ACTIONS.save.lines), 'Saved'),
-      attached);
+      attached,
+    );
     offerActions(message, row, act);
   }
   roveIn(message);
@@ -150,7 +227,9 @@ export function renderRow(row, id, act) {
 /** renderFolded judges by the text, because measuring each row would take a layout. @param {Row} row @param {string} id @param {(action: TimelineAction) => unknown} act */
 function renderFolded(row, id, act) {
   const body = renderText(textOf(row));
-  const lines = [...body.querySelectorAll('p, pre, blockquote, li, tr, h3')].flatMap((block) => block.textContent.split('\n'));
+  const lines = [...body.querySelectorAll('p, pre, blockquote, li, tr, h3')].flatMap((block) =>
+    block.textContent.split('\n'),
+  );
   if (lines.reduce((sum, line) => sum + (Math.ceil(line.length / LINE) || 1), 0) <= FOLD_LINES) return body;
   const toggle = el('button.link.roving', { id: `${id}-fold` });
   const draw = () => {
@@ -172,20 +251,36 @@ function renderFolded(row, id, act) {
 
 /** roveIn lets Tab reach a message's controls only while it is selected. Otherwise a busy room would have hundreds of stops. @param {HTMLElement} message */
 function roveIn(message) {
-  const setStops = (/** @type {number} */ tabIndex) => message.querySelectorAll('.roving').forEach((node) => Object.assign(node, { tabIndex }));
+  const setStops = (/** @type {number} */ tabIndex) =>
+    message.querySelectorAll('.roving').forEach((node) => Object.assign(node, { tabIndex }));
   setStops(-1);
   message.addEventListener('focusin', () => setStops(0));
   message.addEventListener('focusout', () => setStops(-1));
 }
 
 /** @param {Row} row */
-const renderPin = ({ pinnedBy }) => pinnedBy && el('small.pinned', icon(ACTIONS.pin.lines), 'Pinned by ', pinnedBy === state.me.name ? 'you' : nameOf(pinnedBy));
+const renderPin = ({ pinnedBy }) =>
+  pinnedBy &&
+  el('small.pinned', icon(ACTIONS.pin.lines), 'Pinned by ', pinnedBy === state.me.name ? 'you' : nameOf(pinnedBy));
 
 /** @param {Row} row */
 function renderReplies({ replies, thread }) {
-  return replies && el('a.replies.roving', { href: thread, title: replies.who },
-    el('span.faces', replies.repliers.slice(0, 3).map((name) => avatarOf(name))), el('b', count(replies.n, 'reply', 'replies')),
-    el('span.unseen', ` by ${replies.who}, `), replies.unread && el('span.badge.mention', `${replies.unread} new`), ' ', el('small', el('span', 'Last reply '), replies.last));
+  return (
+    replies &&
+    el(
+      'a.replies.roving',
+      { href: thread, title: replies.who },
+      el(
+        'span.faces',
+        replies.repliers.slice(0, 3).map((name) => avatarOf(name)),
+      ),
+      el('b', count(replies.n, 'reply', 'replies')),
+      el('span.unseen', ` by ${replies.who}, `),
+      replies.unread && el('span.badge.mention', `${replies.unread} new`),
+      ' ',
+      el('small', el('span', 'Last reply '), replies.last),
+    )
+  );
 }
 
 /** renderNotice gives a topic its own direction. @param {string} body */
@@ -196,14 +291,24 @@ function renderNotice(body) {
 
 /** @param {Row} row */
 function renderQuote({ quote, refers }) {
-  if (!quote) return el('p.quote', refers === 'thread' ? 'Replied in an earlier thread' : 'In reply to an earlier message');
-  const lead = refers === 'thread' ? el('b', 'Replied in a thread:') : [el('span.unseen', 'In reply to '), el('b', authorOf(quote.name, quote.program))];
+  if (!quote)
+    return el('p.quote', refers === 'thread' ? 'Replied in an earlier thread' : 'In reply to an earlier message');
+  const lead =
+    refers === 'thread'
+      ? el('b', 'Replied in a thread:')
+      : [el('span.unseen', 'In reply to '), el('b', authorOf(quote.name, quote.program))];
   return el('a.quote', { href: quote.href }, lead, ' ', renderBrief(quote));
 }
 
 /** renderOrigin says who wrote a message of a search or a list, where, and when. @param {Received.Hit} hit @param {Received.Message} m */
 export function renderOrigin({ in: where, author }, m) {
   const place = headingOf({ name: where });
-  return el('small.origin', el('b', authorOf(author, m.program)), isRoom({ name: where }) ? [' in ', place] : [' to ', where === author ? 'you' : place],
-    rootOf(m) && ', in a thread', ' · ', el('time', dateAndTime(m.date)));
+  return el(
+    'small.origin',
+    el('b', authorOf(author, m.program)),
+    isRoom({ name: where }) ? [' in ', place] : [' to ', where === author ? 'you' : place],
+    rootOf(m) && ', in a thread',
+    ' · ',
+    el('time', dateAndTime(m.date)),
+  );
 }

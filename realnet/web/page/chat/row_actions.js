@@ -2,7 +2,19 @@
 // A finger gets that menu as a sheet, as a bar would cover the text.
 
 /** @import { Row, TimelineAction } from './row.js' */
-import { button, closeDialog, confirm, dialog, el, fill, focusKeeper, icon, placeDialog, showError, theDialog } from '../lib/dom.js';
+import {
+  button,
+  closeDialog,
+  confirm,
+  dialog,
+  el,
+  fill,
+  focusKeeper,
+  icon,
+  placeDialog,
+  showError,
+  theDialog,
+} from '../lib/dom.js';
 import { hasErasure } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, runNow } from '../net/sender.js';
@@ -17,7 +29,10 @@ const PIN = 'M7 3h6M8 3v5l-3 4h10l-3-4V3M10 12v5';
 const BIN = 'M4 6h12M8 6V3h4v3M5.5 6l1 11h7l1-11';
 
 export const ACTIONS = {
-  react: { label: 'Add a reaction', lines: 'M17 10a7 7 0 1 1-7-7M7 12a3.5 3.5 0 0 0 6 0M7.5 8v.2M12 8v.2M16 2v4M14 4h4' },
+  react: {
+    label: 'Add a reaction',
+    lines: 'M17 10a7 7 0 1 1-7-7M7 12a3.5 3.5 0 0 0 6 0M7.5 8v.2M12 8v.2M16 2v4M14 4h4',
+  },
   thread: { label: 'Reply in thread', lines: 'M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4' },
   reply: { label: 'Quote', lines: 'M4 4v12M8 6h9M8 10h9M8 14h5' },
   pin: { label: 'Pin', lines: PIN },
@@ -39,8 +54,10 @@ const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)'); // as in
 let hadKeyboard = false; // when the pointer went down
 
 // No browser tells of an on-screen keyboard, and a field keeps the focus when the user puts it away.
-const hasKeyboard = () => document.activeElement?.localName === 'textarea' && isTouchScreen()
-  && (visualViewport?.height ?? innerHeight) < 0.65 * screen.height;
+const hasKeyboard = () =>
+  document.activeElement?.localName === 'textarea' &&
+  isTouchScreen() &&
+  (visualViewport?.height ?? innerHeight) < 0.65 * screen.height;
 
 /** @param {Row} row @param {Action} action @param {(action: TimelineAction) => unknown} act */
 function perform(row, action, act) {
@@ -54,15 +71,21 @@ function perform(row, action, act) {
 }
 
 /** takeBack asks first. @param {{conversation: number, seq: number, index: number}} m @param {() => unknown} [agreed] */
-export const takeBack = (m, agreed) => confirm('Take this message back?',
-  `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`, 'Take back', () => {
-    agreed?.();
-    return runNow({ unsend: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m));
-  });
+export const takeBack = (m, agreed) =>
+  confirm(
+    'Take this message back?',
+    `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
+    'Take back',
+    () => {
+      agreed?.();
+      return runNow({ unsend: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m));
+    },
+  );
 
 /** The browser cannot return the focus from a dialog: the bar is hidden by then, and the row may be a new one. @param {() => void} refocus */
 function refocusOnClose(refocus) {
-  const isLost = () => !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
+  const isLost = () =>
+    !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
   theDialog().addEventListener('close', () => isLost() && refocus(), { once: true });
 }
 
@@ -85,25 +108,49 @@ const renderEmoji = (emoji) => el(isCustom(emoji) ? 'bdi.name' : 'span.emoji', e
 /** toggle is a button that gives a reaction, or takes it away. @param {Row} row @param {string} emoji */
 function toggle(row, emoji) {
   const mine = row.reactions.some((r) => r.mine && emojiKey(r.emoji) === emojiKey(emoji));
-  return el('button', { ariaPressed: `${mine}`, onclick: () => react(row, emoji, mine).catch(showError) }, renderEmoji(emoji));
+  return el(
+    'button',
+    { ariaPressed: `${mine}`, onclick: () => react(row, emoji, mine).catch(showError) },
+    renderEmoji(emoji),
+  );
 }
 
 /** @param {Row} row @param {number} n */
-const quickReactions = (row, n) => (row.actions.includes('react') ? recentEmoji().slice(0, n) : [])
-  .map((emoji) => Object.assign(toggle(row, emoji), { className: 'quiet quick', ariaLabel: `React with ${emoji}` }));
+const quickReactions = (row, n) =>
+  (row.actions.includes('react') ? recentEmoji().slice(0, n) : []).map((emoji) =>
+    Object.assign(toggle(row, emoji), { className: 'quiet quick', ariaLabel: `React with ${emoji}` }),
+  );
 
 /** @param {Action} action @param {() => unknown} run */
-const iconButton = (action, run) => Object.assign(button([icon(ACTIONS[action].lines), el('span.unseen', ACTIONS[action].label)], run, '.quiet'), { title: ACTIONS[action].label });
+const iconButton = (action, run) =>
+  Object.assign(button([icon(ACTIONS[action].lines), el('span.unseen', ACTIONS[action].label)], run, '.quiet'), {
+    title: ACTIONS[action].label,
+  });
 
 /** @param {Row} row @param {string} id of the message's element */
 export function renderReactions(row, id) {
   const mayReact = row.actions.includes('react') && !row.notice;
-  return row.reactions.length > 0 && el('div.reactions', row.reactions.map(({ emoji, n, who }) => {
-    const node = Object.assign(toggle(row, emoji), { id: `${id}-${emojiKey(emoji)}`, className: 'roving', title: `${who} reacted with ${emoji}` });
-    if (!mayReact) Object.assign(node, { ariaDisabled: 'true', onclick: null });
-    node.append(` ${n} `, el('span.who', who));
-    return node;
-  }), mayReact && Object.assign(iconButton('react', () => pickReaction(row)), { className: 'add', tabIndex: -1 }));
+  return (
+    row.reactions.length > 0 &&
+    el(
+      'div.reactions',
+      row.reactions.map(({ emoji, n, who }) => {
+        const node = Object.assign(toggle(row, emoji), {
+          id: `${id}-${emojiKey(emoji)}`,
+          className: 'roving',
+          title: `${who} reacted with ${emoji}`,
+        });
+        if (!mayReact) Object.assign(node, { ariaDisabled: 'true', onclick: null });
+        node.append(` ${n} `, el('span.who', who));
+        return node;
+      }),
+      mayReact &&
+        Object.assign(
+          iconButton('react', () => pickReaction(row)),
+          { className: 'add', tabIndex: -1 },
+        ),
+    )
+  );
 }
 
 /** inBar chooses one way to react, one to answer, and one more action. @param {Action[]} actions @returns {Action[]} */
@@ -116,15 +163,23 @@ function inBar(actions) {
 /** offerActions draws the bar only when it is first needed. @param {HTMLElement} message @param {Row} row @param {(action: TimelineAction) => unknown} act */
 export function offerActions(message, row, act) {
   const bar = message.appendChild(el('div.actions'));
-  const draw = () => bar.firstChild || fill(bar, quickReactions(row, 1).map((node) => Object.assign(node, { tabIndex: -1 })),
-    inBar(row.actions).map((action) => iconButton(action, () => perform(row, action, act))));
+  const draw = () =>
+    bar.firstChild ||
+    fill(
+      bar,
+      quickReactions(row, 1).map((node) => Object.assign(node, { tabIndex: -1 })),
+      inBar(row.actions).map((action) => iconButton(action, () => perform(row, action, act))),
+    );
   message.addEventListener('focusin', draw);
   message.onpointerenter = draw;
-  message.onpointerdown = () => { hadKeyboard = hasKeyboard(); };
+  message.onpointerdown = () => {
+    hadKeyboard = hasKeyboard();
+  };
   // the tap that puts a keyboard away does nothing else
   message.onclick = (event) => {
     const isControl = /** @type {Element} */ (event.target).closest('a[href], button, .avatar');
-    if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && row.actions.length > 0) showSheet(row, act);
+    if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && row.actions.length > 0)
+      showSheet(row, act);
   };
 }
 
@@ -138,13 +193,32 @@ function showSheet(row, act) {
     refocus();
     return perform(row, action, act);
   };
-  dialog(labelOf(row.name), el('div.sheet.choice', { onkeydown: moveInSheet }, el('p.quote', row.absent || renderBrief(row)),
-    row.actions.includes('react') && el('div.quicks', quickReactions(row, 5).map((node) => {
-      node.addEventListener('click', closeDialog);
-      return node;
-    }), iconButton('react', run('react'))),
-    row.actions.filter((action) => action !== 'react').map((action) => button([icon(ACTIONS[action].lines), ACTIONS[action].label], run(action), `.quiet.${action}`)),
-    row.reactions.length > 0 && el('ul', { ariaLabel: 'Reactions' }, row.reactions.map(({ emoji, who }) => el('li', renderEmoji(emoji), el('span', who))))));
+  dialog(
+    labelOf(row.name),
+    el(
+      'div.sheet.choice',
+      { onkeydown: moveInSheet },
+      el('p.quote', row.absent || renderBrief(row)),
+      row.actions.includes('react') &&
+        el(
+          'div.quicks',
+          quickReactions(row, 5).map((node) => {
+            node.addEventListener('click', closeDialog);
+            return node;
+          }),
+          iconButton('react', run('react')),
+        ),
+      row.actions
+        .filter((action) => action !== 'react')
+        .map((action) => button([icon(ACTIONS[action].lines), ACTIONS[action].label], run(action), `.quiet.${action}`)),
+      row.reactions.length > 0 &&
+        el(
+          'ul',
+          { ariaLabel: 'Reactions' },
+          row.reactions.map(({ emoji, who }) => el('li', renderEmoji(emoji), el('span', who))),
+        ),
+    ),
+  );
   placeDialog(from);
   message?.classList.add('acting');
   theDialog().addEventListener('close', () => message?.classList.remove('acting'), { once: true });
@@ -167,5 +241,6 @@ function moveInSheet(event) {
 // A tap beside a sheet closes it.
 theDialog().addEventListener('click', ({ target, clientX: x, clientY: y }) => {
   const { left, right, top, bottom } = theDialog().getBoundingClientRect();
-  if (target === theDialog() && theDialog().querySelector('.sheet') && (x < left || x > right || y < top || y > bottom)) closeDialog();
+  if (target === theDialog() && theDialog().querySelector('.sheet') && (x < left || x > right || y < top || y > bottom))
+    closeDialog();
 });

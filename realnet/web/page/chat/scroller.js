@@ -44,14 +44,22 @@ export class Scroller {
 
   lastVisible() {
     const { bottom } = this.element.getBoundingClientRect();
-    return this.view.span.messages.findLast((m) => (this.nodeOf(m.seq)?.getBoundingClientRect().top ?? bottom) < bottom);
+    return this.view.span.messages.findLast(
+      (m) => (this.nodeOf(m.seq)?.getBoundingClientRect().top ?? bottom) < bottom,
+    );
   }
 
   // lastLegible leaves out a message of which only the upper edge is on the screen.
   lastLegible() {
     const m = this.lastVisible();
     const box = this.nodeOf(m?.seq)?.getBoundingClientRect();
-    if (!m || !box || this.view.atEnd || Math.min(box.bottom, box.top + LEGIBLE_PX) <= this.element.getBoundingClientRect().bottom) return m;
+    if (
+      !m ||
+      !box ||
+      this.view.atEnd ||
+      Math.min(box.bottom, box.top + LEGIBLE_PX) <= this.element.getBoundingClientRect().bottom
+    )
+      return m;
     return this.view.span.messages.findLast(({ seq }) => seq < m.seq);
   }
 

@@ -29,7 +29,15 @@ const short = (n) => (n > 999 ? '999+' : `${n}`);
 /** describe has all that a row shows. @param {Omit<Partial<Sign>, 'c'> & {c: Partial<Sign['c']> & {name: string}}} sign */
 function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, personal, drafts: begun = [] }) {
   return {
-    id: c.id, name: c.name, title: titleOf(c), open, muted, waits, added, unread, mentions,
+    id: c.id,
+    name: c.name,
+    title: titleOf(c),
+    open,
+    muted,
+    waits,
+    added,
+    unread,
+    mentions,
     personal: mentions > 0 || Boolean(personal && !isRoom(c)),
     draft: begun.length > 0,
     online: isOnline(c.name),
@@ -42,44 +50,108 @@ function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, pers
 function renderItem(c) {
   const members = isGroup(c) && othersIn(c).length + 1;
   const caveat = c.unread > EXACT ? '. That may include messages that were taken back' : '';
-  const spoken = [c.title, members && `group of ${members}`, c.locked && 'private', c.note, c.online && 'online', c.unread && `${caveat && 'up to '}${c.unread} unread`,
-    c.mentions && count(c.mentions, 'mention'), c.added && 'you were added', c.draft && 'draft'];
-  const className = [c.unread + c.mentions && 'unread', c.waits && 'waits', c.personal && 'personal', c.muted && 'muted'].filter(Boolean).join(' ');
-  return el('li', el('a', { id: `c${c.id ?? `-${c.name}`}`, className, href: c.id ? linkTo(c.id) : `#/to/${c.name}`, title: c.title, tabIndex: -1, ariaCurrent: c.open ? 'page' : null },
-    el('span.unseen', spoken.filter(Boolean).join(', ')), el('span.seen', { ariaHidden: 'true' },
-      isRoom(c) ? el('span.hash', c.locked ? icon(LOCK) : '#') : members ? el('span.avatar.several', `${members}`) : avatarOf(c.name, true),
-      isRoom(c) ? el('bdi.name', c.name.slice(1)) : el('span.name', headingOf(c)),
-      c.draft && el('span.draft', { title: 'You have a draft here' }, icon(PENCIL)),
-      c.note && el('small', c.note),
-      c.added && !c.unread && el('span.added', 'new'),
-      c.mentions && el(c.muted ? 'span.badge' : 'span.badge.mention', `@${c.mentions}`),
-      c.unread && el(isRoom(c) ? 'span.badge.plain' : 'span.badge.direct', { title: `${c.unread} unread${caveat}` }, caveat && c.unread <= 999 && '≤', short(c.unread)))));
+  const spoken = [
+    c.title,
+    members && `group of ${members}`,
+    c.locked && 'private',
+    c.note,
+    c.online && 'online',
+    c.unread && `${caveat && 'up to '}${c.unread} unread`,
+    c.mentions && count(c.mentions, 'mention'),
+    c.added && 'you were added',
+    c.draft && 'draft',
+  ];
+  const className = [
+    c.unread + c.mentions && 'unread',
+    c.waits && 'waits',
+    c.personal && 'personal',
+    c.muted && 'muted',
+  ]
+    .filter(Boolean)
+    .join(' ');
+  return el(
+    'li',
+    el(
+      'a',
+      {
+        id: `c${c.id ?? `-${c.name}`}`,
+        className,
+        href: c.id ? linkTo(c.id) : `#/to/${c.name}`,
+        title: c.title,
+        tabIndex: -1,
+        ariaCurrent: c.open ? 'page' : null,
+      },
+      el('span.unseen', spoken.filter(Boolean).join(', ')),
+      el(
+        'span.seen',
+        { ariaHidden: 'true' },
+        isRoom(c)
+          ? el('span.hash', c.locked ? icon(LOCK) : '#')
+          : members
+            ? el('span.avatar.several', `${members}`)
+            : avatarOf(c.name, true),
+        isRoom(c) ? el('bdi.name', c.name.slice(1)) : el('span.name', headingOf(c)),
+        c.draft && el('span.draft', { title: 'You have a draft here' }, icon(PENCIL)),
+        c.note && el('small', c.note),
+        c.added && !c.unread && el('span.added', 'new'),
+        c.mentions && el(c.muted ? 'span.badge' : 'span.badge.mention', `@${c.mentions}`),
+        c.unread &&
+          el(
+            isRoom(c) ? 'span.badge.plain' : 'span.badge.direct',
+            { title: `${c.unread} unread${caveat}` },
+            caveat && c.unread <= 999 && '≤',
+            short(c.unread),
+          ),
+      ),
+    ),
+  );
 }
 
 /** @param {string} id @param {Item[]} items @param {string} hint stands in an empty section @param {string | false} [adder] the button that it stands for */
 function renderSection(id, items, hint = '', adder = false) {
   if (items.length > 0 || !hint) reconcile($(id), items, (c) => Object.values(c).join(), renderItem);
   else if (choiceOf('only-unread')) fill($(id), el('li.hint', 'Nothing unread'));
-  else reconcile($(id), [hint], String, () => (adder ? el('li', button(hint, () => $(adder).click(), '.quiet')) : el('li.hint', hint)));
+  else
+    reconcile($(id), [hint], String, () =>
+      adder
+        ? el(
+            'li',
+            button(hint, () => $(adder).click(), '.quiet'),
+          )
+        : el('li.hint', hint),
+    );
 }
 
 function renderList() {
   const all = [...signs.conversations.values()];
-  const byName = (/** @type {Sign} */ { c: a }, /** @type {Sign} */ { c: b }) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name);
-  const sections = [all.filter((s) => s.starred).sort(byName), all.filter((s) => !s.starred && isRoom(s.c)).sort(byName),
-    all.filter((s) => !s.starred && !isRoom(s.c)).sort((a, b) => b.c.lastIndex - a.c.lastIndex)];
+  const byName = (/** @type {Sign} */ { c: a }, /** @type {Sign} */ { c: b }) =>
+    Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name);
+  const sections = [
+    all.filter((s) => s.starred).sort(byName),
+    all.filter((s) => !s.starred && isRoom(s.c)).sort(byName),
+    all.filter((s) => !s.starred && !isRoom(s.c)).sort((a, b) => b.c.lastIndex - a.c.lastIndex),
+  ];
   ordered = sections.flat();
   const [starred, rooms, people] = sections.map((section) => section.filter((s) => s.listed).map(describe));
-  const unbegun = drafts.filter((d) => !d.conversation && !isRoom(d) && !all.some((s) => s.c.name === d.name))
+  const unbegun = drafts
+    .filter((d) => !d.conversation && !isRoom(d) && !all.some((s) => s.c.name === d.name))
     .map(({ name }) => describe({ c: { name }, drafts: [0], open: name === state.open?.name }));
   const refocus = list.contains(document.activeElement) && focusKeeper(); // a row may move to another section
   $('starred-heading').hidden = starred.length === 0;
   renderSection('starred', starred);
-  renderSection('rooms', rooms, state.me.guest ? 'A member can add you to rooms.' : 'Find a room', !state.me.guest && 'add-room');
+  renderSection(
+    'rooms',
+    rooms,
+    state.me.guest ? 'A member can add you to rooms.' : 'Find a room',
+    !state.me.guest && 'add-room',
+  );
   renderSection('people', [...unbegun, ...people], 'Write to somebody', 'add-person');
   if (refocus && !list.contains(document.activeElement)) refocus();
   // The rows are one stop for Tab, and the arrow keys move among them.
-  const [stop, old] = [list.querySelector('a[aria-current]') ?? list.querySelector('a'), list.querySelector('a[tabindex="0"]')];
+  const [stop, old] = [
+    list.querySelector('a[aria-current]') ?? list.querySelector('a'),
+    list.querySelector('a[tabindex="0"]'),
+  ];
   if (stop === old) return;
   old?.setAttribute('tabindex', '-1');
   stop?.setAttribute('tabindex', '0');
@@ -88,7 +160,9 @@ function renderList() {
 /** @param {string} id of a button above the list @param {number} n @param {string} spoken */
 function renderView(id, n, spoken) {
   $(id).className = n ? 'quiet unread waits personal' : 'quiet';
-  reconcile(/** @type {Element} */ ($(id).lastElementChild), n ? [n] : [], String, () => el('span.badge.mention', short(n), el('span.unseen', spoken)));
+  reconcile(/** @type {Element} */ ($(id).lastElementChild), n ? [n] : [], String, () =>
+    el('span.badge.mention', short(n), el('span.unseen', spoken)),
+  );
 }
 
 // renderEdges marks the edges of the list beyond which something waits. A mark leads first to what is meant for the user.
@@ -105,7 +179,10 @@ function renderEdges() {
   }
   for (const [edge, rows] of Object.entries(beyond)) {
     const personal = rows.filter((row) => row.matches('.personal'));
-    const text = rows.length > 0 ? `${rows.length} unread ${edge}${personal.length > 0 ? `, ${personal.length} for you` : ''}` : '';
+    const text =
+      rows.length > 0
+        ? `${rows.length} unread ${edge}${personal.length > 0 ? `, ${personal.length} for you` : ''}`
+        : '';
     if ($(edge).textContent !== text) fill($(edge), text).hidden = !text;
     $(edge).classList.toggle('primary', personal.length > 0);
     $(edge).onclick = () => {
@@ -127,7 +204,10 @@ async function drawIcon(mark) {
   const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
   const logo = /** @type {HTMLImageElement} */ ($('logo'));
   // the dot alone is a sign too
-  await logo.decode().then(() => pen.drawImage(logo, 0, 0, 64, 64), () => {});
+  await logo.decode().then(
+    () => pen.drawImage(logo, 0, 0, 64, 64),
+    () => {},
+  );
   Object.assign(pen, { fillStyle: mark === 'personal' ? '#e0301e' : '#f2b632', strokeStyle: '#fff', lineWidth: 4 });
   pen.arc(46, 18, mark === 'personal' ? 16 : 12, 0, 2 * Math.PI);
   pen.fill();
@@ -148,8 +228,16 @@ function renderLeads(sign) {
   const threads = sign?.threads.filter((t) => t.inList && t.root !== state.thread) ?? [];
   const draft = sign?.drafts.find((root) => root !== state.thread);
   /** @type {[number | undefined, string][]} */
-  const leads = [[threads.at(0)?.root, `New replies in ${threads.length > 1 ? `${threads.length} threads` : 'a thread'}`], [draft, 'Your draft in a thread']];
-  reconcile($('leads'), leads.flatMap(([root, text]) => (sign && root ? [[linkToThread(sign.c.id, root), text]] : [])), String, ([href, text]) => el('a', { href }, text));
+  const leads = [
+    [threads.at(0)?.root, `New replies in ${threads.length > 1 ? `${threads.length} threads` : 'a thread'}`],
+    [draft, 'Your draft in a thread'],
+  ];
+  reconcile(
+    $('leads'),
+    leads.flatMap(([root, text]) => (sign && root ? [[linkToThread(sign.c.id, root), text]] : [])),
+    String,
+    ([href, text]) => el('a', { href }, text),
+  );
 }
 
 function render() {
@@ -180,7 +268,9 @@ export function goToUnread(step) {
   const all = step > 0 ? ordered : [...ordered].reverse();
   const at = all.findIndex((s) => s.open);
   const here = all[at]?.threads.find((t) => t.root > state.thread);
-  const next = here ? all[at] : [...all.slice(at + 1), ...all.slice(0, at + 1)].find((s) => s.waits || s.threads.length > 0);
+  const next = here
+    ? all[at]
+    : [...all.slice(at + 1), ...all.slice(0, at + 1)].find((s) => s.waits || s.threads.length > 0);
   if (!next) return toast('Nothing is unread.');
   const { root } = here ?? next;
   goTo(root ? linkToThread(next.c.id, root) : linkTo(next.c.id));

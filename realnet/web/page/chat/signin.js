@@ -31,7 +31,10 @@ export function deviceLabel() {
   /** @param {string[]} names */
   const find = (names) => names.find((name) => navigator.userAgent.includes(name));
   const system = find(['Android', 'iPhone', 'iPad', 'Windows', 'Mac', 'Linux']);
-  return (find(['Firefox', 'Edg', 'Chrome', 'Safari']) ?? 'a browser').replace('Edg', 'Edge') + (system ? ` on ${system}` : '');
+  return (
+    (find(['Firefox', 'Edg', 'Chrome', 'Safari']) ?? 'a browser').replace('Edg', 'Edge') +
+    (system ? ` on ${system}` : '')
+  );
 }
 
 // refreshPolicy is for a page that may have been open since before a setting was changed.
@@ -42,7 +45,10 @@ export async function refreshPolicy() {
 
 /** newPasswordField names the least length. @param {string} name */
 export function newPasswordField(name, more = '', label = 'New password') {
-  const rule = () => [state.hello.policy.minPassword > 1 && `At least ${state.hello.policy.minPassword} characters. `, more];
+  const rule = () => [
+    state.hello.policy.minPassword > 1 && `At least ${state.hello.policy.minPassword} characters. `,
+    more,
+  ];
   const hint = el('span', rule());
   if (state.online) refreshPolicy().then(() => fill(hint, rule()));
   return field(label, name, { type: 'password', autocomplete: 'new-password' }, hint);
@@ -66,28 +72,66 @@ export function showCard(title, text, ...content) {
   $('app').hidden = true;
   $('signin').hidden = false;
   document.title = 'Parley';
-  fill($('signin'), el('div.card', el('img', { src: '/icon.svg', alt: '', width: 40, height: 40 }), el('h1', title), el('p.hint', text), errorLine(), content));
-  (textFields($('signin')).find((input) => !input.value) ?? /** @type {HTMLElement | null} */ ($('signin').querySelector('button, a')))?.focus();
+  fill(
+    $('signin'),
+    el(
+      'div.card',
+      el('img', { src: '/icon.svg', alt: '', width: 40, height: 40 }),
+      el('h1', title),
+      el('p.hint', text),
+      errorLine(),
+      content,
+    ),
+  );
+  (
+    textFields($('signin')).find((input) => !input.value) ??
+    /** @type {HTMLElement | null} */ ($('signin').querySelector('button, a'))
+  )?.focus();
 }
 
 /** renderUnsent shows the texts only on request, as somebody else may be at the screen by now. An account that has ended cannot come back for them. @param {Line[]} unsent */
 function renderUnsent(unsent) {
   const texts = el('div', { role: 'status' });
-  return [el('p.hint', 'Not all of your messages were sent. When you are back, you can send them again or discard them. ',
-    button('Show them', () => fill(texts, unsent.map((line) => el('blockquote', line.text))), '.link')), texts];
+  return [
+    el(
+      'p.hint',
+      'Not all of your messages were sent. When you are back, you can send them again or discard them. ',
+      button(
+        'Show them',
+        () =>
+          fill(
+            texts,
+            unsent.map((line) => el('blockquote', line.text)),
+          ),
+        '.link',
+      ),
+    ),
+    texts,
+  ];
 }
 
 /** askToTakeOver is for an account that has no room for this device. @param {Received.Reply} reply @param {() => unknown} takeOver @param {() => unknown} back */
 function askToTakeOver({ code, result }, takeOver, back) {
   const other = code === 'E_LOGGED_IN_ELSEWHERE' && result;
-  showCard(other ? 'You are signed in elsewhere' : 'You have too many devices', other
-    ? ['This cluster allows one device at a time. Signing in here ends your session on ', el('bdi', other.label || 'another device'), `, open since ${dateAndTime(other.since)}.`]
-    : 'A browser counts until it signs out, even a private window that was closed. Signing in here signs out the device that was idle longest.',
-  form(other && checkbox('Allow several devices from now on (needs an administrator)', 'several'), 'Sign in here', ({ several = '' }) => {
-    sessionStorage.setItem('several', several);
-    return takeOver();
-  }),
-  el('p.hint', button('Back', back, '.link')));
+  showCard(
+    other ? 'You are signed in elsewhere' : 'You have too many devices',
+    other
+      ? [
+          'This cluster allows one device at a time. Signing in here ends your session on ',
+          el('bdi', other.label || 'another device'),
+          `, open since ${dateAndTime(other.since)}.`,
+        ]
+      : 'A browser counts until it signs out, even a private window that was closed. Signing in here signs out the device that was idle longest.',
+    form(
+      other && checkbox('Allow several devices from now on (needs an administrator)', 'several'),
+      'Sign in here',
+      ({ several = '' }) => {
+        sessionStorage.setItem('several', several);
+        return takeOver();
+      },
+    ),
+    el('p.hint', button('Back', back, '.link')),
+  );
 }
 
 /**
@@ -109,18 +153,26 @@ export async function openDevice(call, flow) {
   const who = call.login ?? call.signIn;
   if (who && !who.takeover && (code === 'E_LOGGED_IN_ELSEWHERE' || code === 'E_TOO_MANY_DEVICES')) {
     const card = $('signin').firstChild;
-    return askToTakeOver(reply, () => {
-      who.takeover = true;
-      return flow.again?.() ?? openDevice(call, flow).catch((error) => {
-        if (error.field === 'code') textFields(fill($('signin'), card))[0].select(); // it has expired meanwhile
-        throw error;
-      });
-    }, flow.back);
+    return askToTakeOver(
+      reply,
+      () => {
+        who.takeover = true;
+        return (
+          flow.again?.() ??
+          openDevice(call, flow).catch((error) => {
+            if (error.field === 'code') textFields(fill($('signin'), card))[0].select(); // it has expired meanwhile
+            throw error;
+          })
+        );
+      },
+      flow.back,
+    );
   }
   if (NEEDS_MORE.includes(code) && !call.signIn) return (await signingIn()).showStep(code, call, flow);
   if (code === 'E_SHORT_PASSWORD') await refreshPolicy();
   const error = new Refusal(code, reply);
-  if (flow.inDoubt && call.signup) throw new Error(`${error.message} The account may have been made: try to sign in later.`);
+  if (flow.inDoubt && call.signup)
+    throw new Error(`${error.message} The account may have been made: try to sign in later.`);
   return flow.refused?.(error, call) ?? Promise.reject(error);
 }
 
@@ -136,59 +188,120 @@ export function signIn(why = '', unsent = []) {
   const lastName = localStorage.getItem('name') ?? '';
   let resolve = () => {};
   /** @type {Promise<void>} */
-  const promise = new Promise((done) => { resolve = done; });
+  const promise = new Promise((done) => {
+    resolve = done;
+  });
 
   /** @param {boolean} isNew */
-  const passwordField = (isNew) => !policy.openAuth
-    && (isNew ? newPasswordField('password', '', 'Password') : field('Password', 'password', { type: 'password', autocomplete: 'current-password' }));
+  const passwordField = (isNew) =>
+    !policy.openAuth &&
+    (isNew
+      ? newPasswordField('password', '', 'Password')
+      : field('Password', 'password', { type: 'password', autocomplete: 'current-password' }));
 
   /** @param {'signup' | 'login'} kind @param {Values} values @param {Sent.Signup} [more] */
   function submit(kind, { name, password }, more) {
     const who = { name: name.trim(), label: deviceLabel(), ...more };
-    return openDevice(kind === 'signup' ? { signup: who, password } : { login: who, password }, { back: () => showFirst(kind === 'signup'), done: resolve });
+    return openDevice(kind === 'signup' ? { signup: who, password } : { login: who, password }, {
+      back: () => showFirst(kind === 'signup'),
+      done: resolve,
+    });
   }
 
-  const passkeyButton = () => policy.passkeys
-    && button('Sign in with a passkey', async () => (await signingIn()).signInWithPasskey({ back: () => showFirst(false), done: resolve }));
-  const backToChoice = () => state.hello.policy.providerPage && el('p.hint', button('Back', () => showFirst(Boolean(invite)), '.link'));
+  const passkeyButton = () =>
+    policy.passkeys &&
+    button('Sign in with a passkey', async () =>
+      (await signingIn()).signInWithPasskey({ back: () => showFirst(false), done: resolve }),
+    );
+  const backToChoice = () =>
+    state.hello.policy.providerPage &&
+    el(
+      'p.hint',
+      button('Back', () => showFirst(Boolean(invite)), '.link'),
+    );
 
   function showSignup() {
     const cutOff = Boolean(invite) && !inviteCode(invite);
     const names = signupNames();
-    const all = [names.fields, passwordField(true), (cutOff || (policy.inviteOnly && !invite)) &&
-      field('Invite', 'code', { oninput: openPersonalInvite }, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
-    showCard('Create your account', invite ? `You are invited to ${team}.` : `Join ${team}.`,
-      form(all, 'Create account', ({ code = invite, password }) => names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {}))),
-      el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')), backToChoice());
+    const all = [
+      names.fields,
+      passwordField(true),
+      (cutOff || (policy.inviteOnly && !invite)) &&
+        field(
+          'Invite',
+          'code',
+          { oninput: openPersonalInvite },
+          cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.',
+        ),
+    ];
+    showCard(
+      'Create your account',
+      invite ? `You are invited to ${team}.` : `Join ${team}.`,
+      form(all, 'Create account', ({ code = invite, password }) =>
+        names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {})),
+      ),
+      el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')),
+      backToChoice(),
+    );
   }
 
   /** @param {Values} values */
   function logIn(values) {
     if (isAccountName(values.name.trim())) return submit('login', values);
     const example = propose(values.name.replace(/(.)@.*/, '$1')) || 'ada';
-    throw Object.assign(new Error(`Sign in with your account name, such as ${example}, and not with your display name or e-mail address.`), { field: 'name' });
+    throw Object.assign(
+      new Error(
+        `Sign in with your account name, such as ${example}, and not with your display name or e-mail address.`,
+      ),
+      { field: 'name' },
+    );
   }
 
   function showLogin() {
-    const fields = [field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }), passwordField(false)];
-    showCard('Sign in', why || `Welcome back to ${teamName()}.`, form(fields, 'Sign in', logIn), passkeyButton(),
-      !policy.openAuth && el('p.hint', button('Forgot your password?', async () => (await signingIn()).showForgotten(showLogin), '.link')),
+    const fields = [
+      field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }),
+      passwordField(false),
+    ];
+    showCard(
+      'Sign in',
+      why || `Welcome back to ${teamName()}.`,
+      form(fields, 'Sign in', logIn),
+      passkeyButton(),
+      !policy.openAuth &&
+        el(
+          'p.hint',
+          button('Forgot your password?', async () => (await signingIn()).showForgotten(showLogin), '.link'),
+        ),
       unsent.length > 0 && renderUnsent(unsent),
-      !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')), backToChoice());
+      !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')),
+      backToChoice(),
+    );
   }
 
   /** @param {boolean} isNew @returns {unknown} */
   function showFirst(isNew) {
     const usePassword = isNew ? showSignup : showLogin;
     if (!state.hello.policy.providerPage) return usePassword();
-    return signingIn().then((loaded) => loaded.showChoice(invite ? 'Create your account' : 'Sign in', why || `${invite ? 'You are invited' : 'Welcome'} to ${team}.`,
-      () => ({ signIn: { label: deviceLabel(), code: invite && wholeCode(invite) } }), usePassword, !invite && passkeyButton(), unsent.length > 0 && renderUnsent(unsent)), (error) => {
-      usePassword();
-      showError(error);
-    });
+    return signingIn().then(
+      (loaded) =>
+        loaded.showChoice(
+          invite ? 'Create your account' : 'Sign in',
+          why || `${invite ? 'You are invited' : 'Welcome'} to ${team}.`,
+          () => ({ signIn: { label: deviceLabel(), code: invite && wholeCode(invite) } }),
+          usePassword,
+          !invite && passkeyButton(),
+          unsent.length > 0 && renderUnsent(unsent),
+        ),
+      (error) => {
+        usePassword();
+        showError(error);
+      },
+    );
   }
 
   if (policy.passkeys) signingIn().catch(() => {}); // Safari shows passkeys only soon after a click
-  showFirst(!policy.closedRegistration && Boolean(invite || !(why || lastName || policy.inviteOnly || policy.providerPage)));
+  showFirst(
+    !policy.closedRegistration && Boolean(invite || !(why || lastName || policy.inviteOnly || policy.providerPage)),
+  );
   return promise;
 }

@@ -27,9 +27,19 @@ export const sum = (list, amount) => list.reduce((total, item) => total + Number
 /** @param {Facts} facts */
 export function signsOf(facts) {
   const withNews = [...facts.threads.values()].filter((t) => t.unread);
-  const all = facts.conversations.map((c) => signOf(c, withNews.filter((t) => t.conversation === c.id), facts));
+  const all = facts.conversations.map((c) =>
+    signOf(
+      c,
+      withNews.filter((t) => t.conversation === c.id),
+      facts,
+    ),
+  );
   const loud = all.filter((s) => !s.muted);
-  const [total, mentions, badge] = [sum(loud, (s) => s.total), sum(loud, (s) => s.mentions), sum(loud, (s) => s.personal)];
+  const [total, mentions, badge] = [
+    sum(loud, (s) => s.total),
+    sum(loud, (s) => s.mentions),
+    sum(loud, (s) => s.personal),
+  ];
   const others = all.filter((s) => !s.open);
   return {
     conversations: new Map(all.map((s) => [s.c.id, s])),
@@ -39,7 +49,10 @@ export function signsOf(facts) {
     badge, // the number on the icon of the installed page
     icon: badge ? 'personal' : total || loud.some((s) => s.added) ? 'unread' : '',
     // for the button that opens the list on a phone
-    elsewhere: { waits: others.some((s) => s.waits) || all.some((s) => s.threads.length > 0), personal: sum(others, (s) => (s.muted ? s.mentions : s.personal)) },
+    elsewhere: {
+      waits: others.some((s) => s.waits) || all.some((s) => s.threads.length > 0),
+      personal: sum(others, (s) => (s.muted ? s.mentions : s.personal)),
+    },
   };
 }
 
@@ -57,18 +70,28 @@ function countIn(c, withNews, all, facts) {
   const fresh = inThreads.filter((m) => isNewMention(m, c, facts));
   const unfollowed = fresh.filter((m) => !facts.threads.has(streamKey(c.id, m.replyTo)));
   const mentionsOutside = Math.max(c.mentions - sum(inThreads, (m) => m.seq > c.read), 0);
-  const threads = withNews.map((t) => ({ root: t.root, ...facts.unread.count(c, t.root, t), mentioned: fresh.some((m) => m.replyTo === t.root) })).filter((t) => t.n);
+  const threads = withNews
+    .map((t) => ({
+      root: t.root,
+      ...facts.unread.count(c, t.root, t),
+      mentioned: fresh.some((m) => m.replyTo === t.root),
+    }))
+    .filter((t) => t.n);
   const inBoth = threads.flatMap((t) => t.waiting.filter((m) => m.inBoth));
   const inThreadsOnly = sum(threads, (t) => t.n) - inBoth.length;
   const replies = inThreadsOnly + (all ? 0 : inBoth.length); // that messages does not count
   const messages = all ? facts.unread.count(c, 0, markOf(c)).n : 0;
-  const personal = mentionsOutside + unfollowed.length + inThreadsOnly + sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
+  const personal =
+    mentionsOutside + unfollowed.length + inThreadsOnly + sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
   return {
-    messages, replies, threads, personal,
+    messages,
+    replies,
+    threads,
+    personal,
     mentions: mentionsOutside + fresh.length,
     total: Math.max(all ? messages + replies + unfollowed.length : 0, personal),
     // where the first of them is: 0 is the conversation itself
-    root: messages || mentionsOutside ? 0 : fresh.at(-1)?.replyTo ?? threads.at(0)?.root ?? 0,
+    root: messages || mentionsOutside ? 0 : (fresh.at(-1)?.replyTo ?? threads.at(0)?.root ?? 0),
   };
 }
 
@@ -77,7 +100,12 @@ function signOf(c, withNews, facts) {
   const { choiceOf } = facts;
   const alerts = facts.alertsOf(c.id);
   const [isRoom, muted, open] = [c.name[0] === '#', alerts === 'mute', c.id === facts.open];
-  const { messages, replies, mentions, threads, total, personal, root } = countIn(c, withNews, countsAll(alerts), facts);
+  const { messages, replies, mentions, threads, total, personal, root } = countIn(
+    c,
+    withNews,
+    countsAll(alerts),
+    facts,
+  );
   const showsReplies = !isRoom && !muted; // a room leaves them to Threads
   const unread = messages + (showsReplies ? replies : 0);
   const wasOpened = c.read <= parseInt(choiceOf(`opened:${c.id}`)) + 1; // c.added allows for a notice after the join
@@ -86,7 +114,16 @@ function signOf(c, withNews, facts) {
   const drafts = facts.drafts.filter((d) => d.conversation === c.id && (d.root || !open)).map((d) => d.root);
   const closed = choiceOf(`closed:${c.id}`) === `${c.last}`;
   return {
-    c, open, muted, unread, mentions, added, waits, drafts, total, root,
+    c,
+    open,
+    muted,
+    unread,
+    mentions,
+    added,
+    waits,
+    drafts,
+    total,
+    root,
     // what notifies, unless c is muted
     personal: (alerts || (isRoom ? 'mentions' : 'all')) === 'all' ? total : personal,
     threads: threads.map((t) => ({ root: t.root, n: t.n, inList: showsReplies || t.mentioned })),

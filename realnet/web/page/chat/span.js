@@ -22,7 +22,8 @@ export const WINDOW = 300; // the most messages that a span holds
 export const rootOf = (m) => (m.placement === 'PLACEMENT_THREAD' || m.placement === 'PLACEMENT_BOTH' ? m.replyTo : 0);
 
 /** isShownIn says whether m belongs to the thread of root, or with root 0 to the conversation itself. @param {number} root @param {Message} m */
-export const isShownIn = (root, m) => (root ? m.seq === root || rootOf(m) === root : m.placement !== 'PLACEMENT_THREAD');
+export const isShownIn = (root, m) =>
+  root ? m.seq === root || rootOf(m) === root : m.placement !== 'PLACEMENT_THREAD';
 
 /** firstOf is the lowest number that the user can see in a conversation, or in a thread. @param {Conversation} c @param {number} root */
 export const firstOf = (c, root) => Math.max(c.first, root);
@@ -31,7 +32,9 @@ export const firstOf = (c, root) => Math.max(c.first, root);
 export const emptySpan = (from) => ({ messages: [], from, to: from - 1 });
 
 /** @param {number} conversation @param {number} root @param {Range} range */
-export const spanQuery = (conversation, root, range) => ({ history: { conversation, ...range, ...(root ? { root } : knowsLevel7() && { withoutReplies: true }) } });
+export const spanQuery = (conversation, root, range) => ({
+  history: { conversation, ...range, ...(root ? { root } : knowsLevel7() && { withoutReplies: true }) },
+});
 
 /** @param {Conversation} c @param {number} root @param {Range} range @returns {Promise<Span>} */
 export async function fetchSpan(c, root, range) {
@@ -51,7 +54,12 @@ export async function fetchSpan(c, root, range) {
 /** within cuts a span down. @param {Span} span @param {number} from @param {number} to @returns {Span} */
 export function within(span, from, to) {
   [from, to] = [Math.max(from, span.from), Math.min(to, span.to)];
-  return { ...span, from, to: Math.max(to, from - 1), messages: span.messages.filter((m) => m.seq >= from && m.seq <= to) };
+  return {
+    ...span,
+    from,
+    to: Math.max(to, from - 1),
+    messages: span.messages.filter((m) => m.seq >= from && m.seq <= to),
+  };
 }
 
 /**
@@ -60,10 +68,19 @@ export function within(span, from, to) {
  */
 export function join(span, page) {
   if (page.from > span.to + 1 || page.to < span.from - 1) return span;
-  const messages = [...new Map([...span.messages, ...page.messages].map((m) => [m.seq, m])).values()].sort((a, b) => a.seq - b.seq);
-  const all = { messages, from: Math.min(span.from, page.from), to: Math.max(span.to, page.to), root: page.root ?? span.root };
+  const messages = [...new Map([...span.messages, ...page.messages].map((m) => [m.seq, m])).values()].sort(
+    (a, b) => a.seq - b.seq,
+  );
+  const all = {
+    messages,
+    from: Math.min(span.from, page.from),
+    to: Math.max(span.to, page.to),
+    root: page.root ?? span.root,
+  };
   if (messages.length <= WINDOW) return all;
-  return page.from < span.from ? within(all, 0, messages[WINDOW - 1].seq) : within(all, messages[messages.length - WINDOW].seq, Infinity);
+  return page.from < span.from
+    ? within(all, 0, messages[WINDOW - 1].seq)
+    : within(all, messages[messages.length - WINDOW].seq, Infinity);
 }
 
 /** spanOf is what a pushed message tells a conversation, or its thread root. @param {number} root @param {Message} m @returns {Span} */

@@ -16,8 +16,12 @@ function sentence(names, one, many, rest) {
 export function whoCannotRead(names) {
   const suspended = names.filter((name) => personOf(name)?.suspended);
   const unclaimed = names.filter((name) => personOf(name)?.unclaimed && !suspended.includes(name));
-  return [sentence(suspended, 'is', 'are', 'suspended, and cannot read what you write here.'),
-    sentence(unclaimed, 'has', 'have', 'not signed in yet. What you write waits for them.')].join(' ').trim();
+  return [
+    sentence(suspended, 'is', 'are', 'suspended, and cannot read what you write here.'),
+    sentence(unclaimed, 'has', 'have', 'not signed in yet. What you write waits for them.'),
+  ]
+    .join(' ')
+    .trim();
 }
 
 /** @param {HTMLElement} place */

@@ -20,36 +20,48 @@ const MAX_ELEMENTS = 2000; // of one text; 20,000 take a browser a second
  */
 export function renderText(text) {
   const lines = blocksOf(text);
-  const parts = lines.flatMap((line) => [line, ...line.spans]).filter((part) => part.kind !== 'text' || ('style' in part && part.style));
-  if (parts.length + lines.flatMap((line) => line.cells ?? []).length > MAX_ELEMENTS) return el('div.body', el('p', text));
+  const parts = lines
+    .flatMap((line) => [line, ...line.spans])
+    .filter((part) => part.kind !== 'text' || ('style' in part && part.style));
+  if (parts.length + lines.flatMap((line) => line.cells ?? []).length > MAX_ELEMENTS)
+    return el('div.body', el('p', text));
   const body = el('div.body');
   /** @type {HTMLElement} */
   let parent = body;
   let plain = ''; // not yet in parent
   let gap = '\n'; // empty lines show only within a paragraph
-  const flush = () => { if (plain) parent.append(plain); plain = ''; };
+  const flush = () => {
+    if (plain) parent.append(plain);
+    plain = '';
+  };
   /** @type {string[]} of the last table's columns */
   let aligns = [];
   for (const line of lines) {
     const { kind, marker, spans } = line;
     // keys can scroll it
     if (line.aligns) body.append(el('section.table', { tabIndex: 0 }, el('table', { dir: directionOf(spans) })));
-    if (kind === 'row') body.lastElementChild?.firstElementChild?.append(renderCells(line, aligns = line.aligns ?? aligns));
-    if (kind === 'heading') body.append(el('h3', { className: `h${marker.length}`, dir: directionOf(spans) }, spans.map(styled)));
+    if (kind === 'row')
+      body.lastElementChild?.firstElementChild?.append(renderCells(line, (aligns = line.aligns ?? aligns)));
+    if (kind === 'heading')
+      body.append(el('h3', { className: `h${marker.length}`, dir: directionOf(spans) }, spans.map(styled)));
     if (kind === 'row' || kind === 'heading') continue;
     if (kind === 'text' && isBlank(spans)) {
       gap += '\n';
       continue;
     }
     const number = parseInt(marker, 10);
-    const tag = kind === 'code' ? 'pre' : kind === 'quote' ? 'blockquote' : kind === 'text' ? 'p' : number >= 0 ? 'ol' : 'ul';
+    const tag =
+      kind === 'code' ? 'pre' : kind === 'quote' ? 'blockquote' : kind === 'text' ? 'p' : number >= 0 ? 'ol' : 'ul';
     if (body.lastElementChild?.localName !== tag || tag === 'pre' || (tag !== 'p' && gap !== '\n')) {
       flush();
       parent = body.appendChild(el(tag, { dir: directionOf(spans) }));
     } else if (kind !== 'item') plain += gap;
     if (kind === 'item') {
       flush();
-      parent = el('li', { className: `in${Math.min(Math.ceil(marker.search(/\S/) / 4), 2)}`, ...number >= 0 && { value: number } });
+      parent = el('li', {
+        className: `in${Math.min(Math.ceil(marker.search(/\S/) / 4), 2)}`,
+        ...(number >= 0 && { value: number }),
+      });
       body.lastElementChild?.append(parent);
     } else if (marker) parent.dataset.language = marker;
     for (const node of spans.map((span) => (tag === 'pre' ? span.text : styled(span)))) {
@@ -66,13 +78,28 @@ export function renderText(text) {
 }
 
 /** @param {Block} row @param {string[]} aligns */
-const renderCells = (row, aligns) => el('tr', row.cells?.map((cell, i) => el(row.aligns && !isBlank(cell) ? 'th' : 'td', { className: aligns[i] ?? '' }, cell.map(styled))));
+const renderCells = (row, aligns) =>
+  el(
+    'tr',
+    row.cells?.map((cell, i) =>
+      el(row.aligns && !isBlank(cell) ? 'th' : 'td', { className: aligns[i] ?? '' }, cell.map(styled)),
+    ),
+  );
 
 /** @param {Span[]} spans */
-const directionOf = (spans) => (RIGHT_TO_LEFT.test(spans.map((span) => (span.kind === 'text' ? span.text : '')).join('').match(/\p{L}/u)?.[0] ?? '') ? 'rtl' : 'ltr');
+const directionOf = (spans) =>
+  RIGHT_TO_LEFT.test(
+    spans
+      .map((span) => (span.kind === 'text' ? span.text : ''))
+      .join('')
+      .match(/\p{L}/u)?.[0] ?? '',
+  )
+    ? 'rtl'
+    : 'ltr';
 
 /** @param {number} style of a span @param {Node | string} content */
-export const inStyle = (style, content) => /** @type {const} */ (['b', 'i', 's']).reduce((node, tag, i) => (style >> i & 1 ? el(tag, node) : node), content);
+export const inStyle = (style, content) =>
+  /** @type {const} */ (['b', 'i', 's']).reduce((node, tag, i) => ((style >> i) & 1 ? el(tag, node) : node), content);
 
 /** @param {Span} span */
 const styled = (span) => inStyle(span.style, renderSpan(span));
@@ -80,7 +107,10 @@ const styled = (span) => inStyle(span.style, renderSpan(span));
 /** ownHash gives the place that a link names in this Parley, under any of its addresses. @param {string} url */
 export function ownHash(url) {
   const [, origin, hash] = url.match(/^(https?:\/\/[^/?#]+)\/?(?:\?account=\d+)?(#\/(?:c|to|admin)\/.+)/i) ?? [];
-  return hash && [location.origin, state.url, ...knownServers()].some((own) => own.replace(/\/$/, '') === origin.toLowerCase()) ? hash : '';
+  return hash &&
+    [location.origin, state.url, ...knownServers()].some((own) => own.replace(/\/$/, '') === origin.toLowerCase())
+    ? hash
+    : '';
 }
 
 /** @param {Span} span @returns {Node | string} */
@@ -89,7 +119,11 @@ function renderSpan({ kind, text, target }) {
   if (kind === 'name') return renderName(text);
   if (kind === 'emoji') return renderEmoji(text);
   if (!target) return text;
-  const link = el('a', { href: target, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, kind === 'link' ? text : el('bdi', text));
+  const link = el(
+    'a',
+    { href: target, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' },
+    kind === 'link' ? text : el('bdi', text),
+  );
   const hash = ownHash(target);
   if (hash || /^m/i.test(target)) Object.assign(link, { href: hash || target, target: '' });
   if (kind === 'link') return link;
@@ -117,9 +151,13 @@ function renderEmoji(typed) {
 const plainSpan = (text) => ({ kind: 'text', text, target: '', style: 0 });
 
 /** inOneLine gives the spans of all lines. A list keeps its numbers, which may be part of a sentence. @param {string} text */
-const inOneLine = (text) => blocksOf(text).filter(({ spans }) => !isBlank(spans)).flatMap(({ kind, marker, spans, cells }, i) => [
-  plainSpan((i ? '\n' : '') + (kind === 'item' ? `${marker.trim().replace(/[-*]/, '•')} ` : '')),
-  ...cells?.flatMap((cell, j) => [plainSpan(j ? ' · ' : ''), ...cell]) ?? spans]);
+const inOneLine = (text) =>
+  blocksOf(text)
+    .filter(({ spans }) => !isBlank(spans))
+    .flatMap(({ kind, marker, spans, cells }, i) => [
+      plainSpan((i ? '\n' : '') + (kind === 'item' ? `${marker.trim().replace(/[-*]/, '•')} ` : '')),
+      ...(cells?.flatMap((cell, j) => [plainSpan(j ? ' · ' : ''), ...cell]) ?? spans),
+    ]);
 
 /** @param {Span} span */
 const isPerson = ({ kind, text }) => kind === 'name' && text[0] === '@' && !isBroadcast(text.slice(1));
@@ -131,30 +169,48 @@ export const renderLine = (text = '') => inOneLine(text.replace(/\p{Bidi_C}/gu, 
  * renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning.
  * @param {string} text @param {number} limit in characters. It cuts what is shown, so no mark loses its other half @param {string} more stands behind a cut
  */
-export const renderPlain = (text, limit = 200, more = '') => el('bdi', inOneLine(text).map((span) => {
-  if (limit < 0) return '';
-  const characters = [...span.text];
-  const shown = span.kind === 'emoji' ? renderEmoji(span.text) : isPerson(span) ? el('bdi', { dir: 'ltr' }, '@', nameOf(span.text.slice(1))) : isolateNames(characters.slice(0, limit).join(''));
-  limit -= characters.length;
-  return [span.style & 4 ? el('s', shown) : shown, limit < 0 && more];
-}));
+export const renderPlain = (text, limit = 200, more = '') =>
+  el(
+    'bdi',
+    inOneLine(text).map((span) => {
+      if (limit < 0) return '';
+      const characters = [...span.text];
+      const shown =
+        span.kind === 'emoji'
+          ? renderEmoji(span.text)
+          : isPerson(span)
+            ? el('bdi', { dir: 'ltr' }, '@', nameOf(span.text.slice(1)))
+            : isolateNames(characters.slice(0, limit).join(''));
+      limit -= characters.length;
+      return [span.style & 4 ? el('s', shown) : shown, limit < 0 && more];
+    }),
+  );
 
 /** awaitEmoji waits a moment for the table of emoji, if a text needs it. @param {string} text */
 export const awaitEmoji = (text) => /:[a-z+-][\w+-]*:|:100:/.test(text) && Promise.race([loadEmoji(), sleep(1500)]);
 
 /** shownSpans have the characters that a reader sees: emoji, and people's display names. @param {string} text */
-export const shownSpans = (text) => inOneLine(text)
-  .map((span) => ({ ...span, text: (span.kind === 'emoji' && emojiOf(span.text)) || (isPerson(span) ? `@${labelOf(span.text.slice(1))}` : span.text) }));
+export const shownSpans = (text) =>
+  inOneLine(text).map((span) => ({
+    ...span,
+    text:
+      (span.kind === 'emoji' && emojiOf(span.text)) || (isPerson(span) ? `@${labelOf(span.text.slice(1))}` : span.text),
+  }));
 
 /** plainText is for places that take only a string. Struck words keep their tildes, or they would read as meant. @param {string} text */
-export const plainText = (text) => shownSpans(text).map((span) => (span.style & 4 ? `~${span.text}~` : span.text)).join('');
+export const plainText = (text) =>
+  shownSpans(text)
+    .map((span) => (span.style & 4 ? `~${span.text}~` : span.text))
+    .join('');
 
 /**
  * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left. Nor do they decide its direction.
  * @param {string} text
  */
 function isolateNames(text) {
-  return text.split(/((?<![a-z0-9])(?:[@#]|https?:\/\/)[a-z0-9](?:[\w./?=&#%:~-]*[\w/])?)/i).map((part, i) => (i % 2 ? el('bdi', { dir: 'ltr' }, part) : part));
+  return text
+    .split(/((?<![a-z0-9])(?:[@#]|https?:\/\/)[a-z0-9](?:[\w./?=&#%:~-]*[\w/])?)/i)
+    .map((part, i) => (i % 2 ? el('bdi', { dir: 'ltr' }, part) : part));
 }
 
 /** fold is for finding names: it leaves out case and accents. @param {string} text */
@@ -164,7 +220,8 @@ export const fold = (text) => text.normalize('NFKD').replace(/\p{M}/gu, '').toLo
 let lists;
 
 /** listed is "ada, bob, and cy". @param {string[]} names */
-export const listed = (names) => (names.length < 2 ? names.join() : (lists ??= new Intl.ListFormat('en')).format(names));
+export const listed = (names) =>
+  names.length < 2 ? names.join() : (lists ??= new Intl.ListFormat('en')).format(names);
 
 /** @param {Intl.DateTimeFormatOptions} options @returns {(date?: number | Date) => string} */
 function dateFormat(options) {

@@ -13,7 +13,15 @@ import { run } from '../net/sender.js';
 import { activityOf, onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached } from './cache.js';
-import { NO_CONVERSATION, findConversation, isNewsOf, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
+import {
+  NO_CONVERSATION,
+  findConversation,
+  isNewsOf,
+  linkTo,
+  pushedMessage,
+  threadMessages,
+  unreadIn,
+} from './conversations.js';
 import { copyLink } from './copy_link.js';
 import { hiddenMentions } from './hidden_mentions.js';
 import { LinkedMessages } from './linked.js';
@@ -68,7 +76,8 @@ export class Timeline {
     this.#list.onfullscreenchange = () => this.#renderSoon();
     on('seen', () => this.#root || this.#markRead());
     this.#scroller.element.onscroll = () => this.#scrolled();
-    this.#scroller.element.onkeydown = (event) => void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event, this.#root));
+    this.#scroller.element.onkeydown = (event) =>
+      void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event, this.#root));
     const observer = new ResizeObserver(() => (this.#scroller.resized() ? this.#cameBack() : this.#scrolled()));
     for (const node of [this.#scroller.element, this.#list]) observer.observe(node);
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
@@ -94,7 +103,7 @@ export class Timeline {
   async #open(c, seq, place, root = this.#root) {
     cache(this.#conversation, this.#root, this.#view.span, this.#view.place?.seq ?? Infinity);
     [this.#conversation, this.#root] = [c, root];
-    const v = this.#scroller.view = new View();
+    const v = (this.#scroller.view = new View());
     if (place !== undefined) seq = undefined;
     v.opening = { seq, place };
     this.#linked.clear();
@@ -108,9 +117,10 @@ export class Timeline {
       return this.#refresh();
     }
     if (!state.online) this.#openFromCache();
-    let span = v.opening && await this.#fetchAround(wanted);
+    let span = v.opening && (await this.#fetchAround(wanted));
     // a thread's mark comes with its page
-    if (span && this.#view === v && this.#wanted() < Math.min(wanted, span.from)) span = await this.#fetchAround(this.#wanted());
+    if (span && this.#view === v && this.#wanted() < Math.min(wanted, span.from))
+      span = await this.#fetchAround(this.#wanted());
     if (span && this.#view === v && v.opening) this.#present(span);
   }
 
@@ -123,7 +133,9 @@ export class Timeline {
 
   /** @param {number} seq */
   async #fetchAround(seq) {
-    const [rest, before] = await Promise.all(rangesAround(seq, this.#first(), this.#conversation.last).map((range) => this.#fetch(range)));
+    const [rest, before] = await Promise.all(
+      rangesAround(seq, this.#first(), this.#conversation.last).map((range) => this.#fetch(range)),
+    );
     return before && rest ? join(before, rest) : rest;
   }
 
@@ -134,7 +146,10 @@ export class Timeline {
     const known = cached(c, this.#root);
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
     this.#view.waited = true;
-    this.showHeading('No connection', `The messages of ${this.#root ? 'this thread' : titleOf(c)} appear when it is back. You can write meanwhile.`);
+    this.showHeading(
+      'No connection',
+      `The messages of ${this.#root ? 'this thread' : titleOf(c)} appear when it is back. You can write meanwhile.`,
+    );
   }
 
   /** present shows the first messages of a view. @param {Span} span */
@@ -163,11 +178,16 @@ export class Timeline {
     else this.#scroller.followEnd();
     if (!this.#view.waited) node?.focus({ preventScroll: true });
     if (node || !seq || seq === Infinity) return;
-    toast(state.online ? 'That message does not exist, was erased, or is from before you joined.' : 'That message cannot be loaded without a connection.');
+    toast(
+      state.online
+        ? 'That message does not exist, was erased, or is from before you joined.'
+        : 'That message cannot be loaded without a connection.',
+    );
   }
 
   #keepPlace() {
-    if (this.#conversation.id && !this.#view.opening) keepPlace(this.#conversation, this.#root, this.#visit, this.#view.atEnd ? null : this.#view.place);
+    if (this.#conversation.id && !this.#view.opening)
+      keepPlace(this.#conversation, this.#root, this.#visit, this.#view.atEnd ? null : this.#view.place);
   }
 
   showLatest() {
@@ -213,7 +233,9 @@ export class Timeline {
   // currentMark counts only what this timeline shows. A thread has a mark for those who follow it.
   #currentMark() {
     const c = this.#conversation;
-    const { read, unread } = this.#root ? activityOf({ conversation: c.id, seq: this.#root }) : { read: c.read, unread: unreadIn(c) };
+    const { read, unread } = this.#root
+      ? activityOf({ conversation: c.id, seq: this.#root })
+      : { read: c.read, unread: unreadIn(c) };
     return { read, unread };
   }
 
@@ -229,7 +251,7 @@ export class Timeline {
   async #fetch(range) {
     const { id, gone } = this.#conversation;
     // without await, the query leaves before the caller draws
-    const mayAsk = (state.online && id && !gone) || await this.#isConnected();
+    const mayAsk = (state.online && id && !gone) || (await this.#isConnected());
     return mayAsk ? fetchSpan(this.#conversation, this.#root, range) : null;
   }
 
@@ -237,7 +259,11 @@ export class Timeline {
   #merge(page) {
     const v = this.#view;
     const span = join(v.span, page);
-    v.span = { ...span, messages: v.fold(span.messages.map((m) => v.newest(m))), root: span.root && v.newest(span.root) };
+    v.span = {
+      ...span,
+      messages: v.fold(span.messages.map((m) => v.newest(m))),
+      root: span.root && v.newest(span.root),
+    };
     this.#render();
   }
 
@@ -252,7 +278,11 @@ export class Timeline {
     if (!range || !this.#scroller.element.clientHeight) return;
     v.loading = true;
     while (range.before && this.#scroller.isFlicked()) await sleep(50); // rows above the screen need a new scrollTop
-    const page = this.#view === v && await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => { v.loading = false; });
+    const page =
+      this.#view === v &&
+      (await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => {
+        v.loading = false;
+      }));
     if (this.#view !== v || !page || page.to < page.from) return;
     // a page that waited could miss an erasure
     if (range.before && this.#scroller.isFlicked()) return void this.#extend();
@@ -286,8 +316,15 @@ export class Timeline {
     if (v.opening || this.#list.contains(document.fullscreenElement)) return;
     const rows = describeRows(c, root, v, (m) => ({ quoted: this.#quotedBy(m), linked: this.#linked.of(m.body) }));
     this.#scroller.keepStill(() => {
-      reconcile(this.#list, rows, (row) => JSON.stringify(row), (row) => (typeof row === 'string'
-        ? el('li', el('p.line.replies-begin', row)) : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq))));
+      reconcile(
+        this.#list,
+        rows,
+        (row) => JSON.stringify(row),
+        (row) =>
+          typeof row === 'string'
+            ? el('li', el('p.line.replies-begin', row))
+            : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq)),
+      );
       if (v.span.from > this.#first() || c.gone || root >= c.first) fill(this.#beginning);
       else this.showHeading(...describeBeginning(c, root));
       this.onrender();
@@ -321,8 +358,10 @@ export class Timeline {
   async #fetchQuoted(seq) {
     const v = this.#view;
     v.quotes.set(seq, undefined);
-    if (!await this.#isConnected()) return;
-    const [m] = threadMessages((await ask({ history: { conversation: this.#conversation.id, after: seq - 1, limit: 1 } })).thread);
+    if (!(await this.#isConnected())) return;
+    const [m] = threadMessages(
+      (await ask({ history: { conversation: this.#conversation.id, after: seq - 1, limit: 1 } })).thread,
+    );
     if (m?.seq === seq) v.quotes.set(seq, m);
     if (this.#view === v) this.#renderSoon();
   }
@@ -332,7 +371,8 @@ export class Timeline {
     const m = this.held(seq);
     if (!m) return;
     if (action === 'markUnread') return this.#markUnread(m);
-    if (action === 'copyLink') return copyLink(this.#root ? linkToThread(m.conversation, this.#root, seq) : linkTo(m.conversation, seq));
+    if (action === 'copyLink')
+      return copyLink(this.#root ? linkToThread(m.conversation, this.#root, seq) : linkTo(m.conversation, seq));
     // the reader goes on where the text was cut
     if (action === 'unfold') this.#view.atEnd = false;
     else this.composer?.compose(action, m);
@@ -346,9 +386,15 @@ export class Timeline {
     await sleep(400);
     const c = this.#conversation;
     const [hidden] = this.#root ? [] : await hiddenMentions(c);
-    const isReading = this.#view === v && !v.keepUnread && this.#scroller.isLooking() && state.online && this.#conversation.member;
-    const moved = isReading && await (this.#root ? readThread(this.#scroller, c, this.#root)
-      : readConversation(this.#scroller, this.#conversation, hidden ? hidden.m.seq - 1 : c.last))?.catch(() => false);
+    const isReading =
+      this.#view === v && !v.keepUnread && this.#scroller.isLooking() && state.online && this.#conversation.member;
+    const moved =
+      isReading &&
+      (await (
+        this.#root
+          ? readThread(this.#scroller, c, this.#root)
+          : readConversation(this.#scroller, this.#conversation, hidden ? hidden.m.seq - 1 : c.last)
+      )?.catch(() => false));
     v.marking = false;
     if ((moved || c !== this.#conversation) && this.#view === v) this.#markRead();
   }
@@ -388,7 +434,8 @@ export class Timeline {
       return this.#merge(v.span);
     }
     const isShown = isShownIn(this.#root, m);
-    if (live && isShown && !isMine(m) && !(this.#root && isShownIn(0, m))) speak(`${labelOf(m.name)}: ${plainText(summaryOf(m))}`);
+    if (live && isShown && !isMine(m) && !(this.#root && isShownIn(0, m)))
+      speak(`${labelOf(m.name)}: ${plainText(summaryOf(m))}`);
     if (v.opening || m.seq !== v.span.to + 1) return;
     if (!isShown) v.span = { ...v.span, to: m.seq };
     else if (v.atEnd) this.#merge(spanOf(this.#root, m));
@@ -403,10 +450,11 @@ export class Timeline {
   #markChanged() {
     const v = this.#view;
     const was = this.#mark;
-    const { read, unread } = this.#mark = this.#currentMark();
+    const { read, unread } = (this.#mark = this.#currentMark());
     if (v.opening) return;
     if (read < was.read && !this.#root) v.keepUnread = true; // on another device
-    if (unread && !was.unread && (!this.#scroller.isLooking() || !v.atEnd || unread > 1 || v.keepUnread)) v.readUpTo = read;
+    if (unread && !was.unread && (!this.#scroller.isLooking() || !v.atEnd || unread > 1 || v.keepUnread))
+      v.readUpTo = read;
     if (unread > was.unread && !this.#scroller.isLooking()) v.missed = true;
   }
 
@@ -454,7 +502,12 @@ export class Timeline {
     if (!this.#scroller.isLooking()) return this.#scrolled();
     const { read, unread } = this.#mark;
     const firstNew = read + 1 >= v.span.from && v.span.messages.find((m) => m.seq > read);
-    const scrolledBy = v.missed && v.atEnd && unread > 0 && !v.keepUnread && (!firstNew || (this.#scroller.bottomOf(firstNew.seq) ?? 0) <= 0);
+    const scrolledBy =
+      v.missed &&
+      v.atEnd &&
+      unread > 0 &&
+      !v.keepUnread &&
+      (!firstNew || (this.#scroller.bottomOf(firstNew.seq) ?? 0) <= 0);
     v.missed = false;
     if (scrolledBy) this.#open(this.#conversation);
     else this.#scrolled();
@@ -465,7 +518,9 @@ export class Timeline {
     const c = this.#conversation;
     if (!c.id || c.member || c.gone || !state.online || document.hidden) return;
     const m = this.#scroller.lastVisible();
-    Promise.all([this.#root || findConversation(c.id), m && this.#reread({ before: m.seq + 1, limit: STEP })]).catch(() => {});
+    Promise.all([this.#root || findConversation(c.id), m && this.#reread({ before: m.seq + 1, limit: STEP })]).catch(
+      () => {},
+    );
   }
 }
 
@@ -476,7 +531,10 @@ export class Timeline {
 export function rangesAround(seq, first, last) {
   const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;
   if (seq > last - limit / 2) return [{ latest: true, limit }];
-  return [{ after: seq - 1, limit: Math.max(limit - BEFORE, STEP) }, ...seq > first ? [{ before: seq, limit: BEFORE }] : []];
+  return [
+    { after: seq - 1, limit: Math.max(limit - BEFORE, STEP) },
+    ...(seq > first ? [{ before: seq, limit: BEFORE }] : []),
+  ];
 }
 
 /** @param {Span} span @param {number} seq */

@@ -15,7 +15,13 @@ import { describeRow, isMine } from './row.js';
 export function describeRows(c, root, { readUpTo, runs, span: { messages, from } }, referredBy) {
   const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));
   return messages.flatMap((m, i) => {
-    const row = describeRow(c, m, { ...referredBy(m), previous: messages[i - 1], isNew: m === firstNew, inThread: root, several: runs.has(m.seq) });
+    const row = describeRow(c, m, {
+      ...referredBy(m),
+      previous: messages[i - 1],
+      isNew: m === firstNew,
+      inThread: root,
+      several: runs.has(m.seq),
+    });
     if (m.seq !== root) return [row];
     const replies = Math.max(activityOf(m).replies, messages.length - 1);
     return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
@@ -25,7 +31,8 @@ export function describeRows(c, root, { readUpTo, runs, span: { messages, from }
 /** describeBeginning says why nothing comes before the first message. @param {Conversation} c @param {number} root @returns {[title: string, text: string]} */
 export function describeBeginning(c, root) {
   const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
-  if (c.erased >= (root || c.first - 1 || 1)) return [root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept];
+  if (c.erased >= (root || c.first - 1 || 1))
+    return [root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept];
   if (root) return ['This thread began before you joined', 'You see only the replies that were written since.'];
   let text = isRoom(c) ? 'This is the beginning of the room.' : 'This is the beginning of your conversation.';
   if (c.last === 0) text = 'Nothing has been said here yet. Say hello!';

@@ -40,7 +40,8 @@ on('composing', (line, c, root) => {
 
 // The server sends typists only of the conversations in sight, and lets the reactions of others wait for the next frame.
 function tellScreen() {
-  if (state.online) send({ screen: { conversations: document.hidden ? [] : [...lines.values()].map((place) => parseInt(place)) } });
+  if (state.online)
+    send({ screen: { conversations: document.hidden ? [] : [...lines.values()].map((place) => parseInt(place)) } });
 }
 on('online', tellScreen);
 document.addEventListener('visibilitychange', tellScreen);

@@ -42,13 +42,18 @@ export class Unread {
   /** @param {Stream} stream @param {Received.Message} m */
   #note({ known }, { seq, unsent, placement }) {
     // m may be an older copy
-    known.set(seq, { seq, hasText: !unsent && known.get(seq)?.hasText !== false, inBoth: placement === 'PLACEMENT_BOTH' });
+    known.set(seq, {
+      seq,
+      hasText: !unsent && known.get(seq)?.hasText !== false,
+      inBoth: placement === 'PLACEMENT_BOTH',
+    });
   }
 
   /** pushed takes a new or changed message from the feed. @param {Received.Message} m @param {number} me */
   pushed(m, me) {
     if (m.author === me) return;
-    const roots = m.placement === 'PLACEMENT_THREAD' ? [m.replyTo] : m.placement === 'PLACEMENT_BOTH' ? [0, m.replyTo] : [0];
+    const roots =
+      m.placement === 'PLACEMENT_THREAD' ? [m.replyTo] : m.placement === 'PLACEMENT_BOTH' ? [0, m.replyTo] : [0];
     for (const root of roots) {
       const stream = this.#stream(m.conversation, root);
       if (m.unsent || stream.known.size < EXACT) this.#note(stream, m);
@@ -58,7 +63,8 @@ export class Unread {
 
   // forget is for a page that may have missed events. A text that is gone does not come back, so those stay known.
   forget() {
-    for (const [key, { known }] of this.#streams) this.#streams.set(key, { known: new Map([...known].filter(([, m]) => !m.hasText)), from: 0, to: 0 });
+    for (const [key, { known }] of this.#streams)
+      this.#streams.set(key, { known: new Map([...known].filter(([, m]) => !m.hasText)), from: 0, to: 0 });
     this.#mentionsFor = '';
   }
 
@@ -75,9 +81,11 @@ export class Unread {
   /** update asks one question after the other, so that a page with many conversations does not crowd its server. @param {Facts} facts @param {typeof Ask} ask */
   async update(facts, ask) {
     const byID = new Map(facts.conversations.map((c) => [c.id, c]));
-    for (const key of this.#streams.keys()) if (!byID.has(parseInt(key)) || !(key.endsWith('/0') || facts.threads.has(key))) this.#streams.delete(key);
+    for (const key of this.#streams.keys())
+      if (!byID.has(parseInt(key)) || !(key.endsWith('/0') || facts.threads.has(key))) this.#streams.delete(key);
     await this.#updateMentions(facts, ask);
-    for (const c of facts.conversations) if (countsAll(facts.alertsOf(c.id))) await this.#fetch(c, 0, markOf(c), c.last, facts.me, ask);
+    for (const c of facts.conversations)
+      if (countsAll(facts.alertsOf(c.id))) await this.#fetch(c, 0, markOf(c), c.last, facts.me, ask);
     for (const t of facts.threads.values()) {
       const c = byID.get(t.conversation);
       if (c) await this.#fetch(c, t.root, t, t.lastReply, facts.me, ask);
@@ -98,7 +106,9 @@ export class Unread {
       const mayBeCapped = root && mark.unread > 0 && waiting.length === 0;
       if ((known >= atMost && !mayBeCapped) || (atMost > EXACT && waiting.length > 0)) return;
       const limit = mark.unread > EXACT && !known ? 1 : EXACT;
-      const reply = await ask({ history: { conversation: c.id, after: stream.to, limit, ...root ? { root } : { withoutReplies: true } } }).catch(() => null);
+      const reply = await ask({
+        history: { conversation: c.id, after: stream.to, limit, ...(root ? { root } : { withoutReplies: true }) },
+      }).catch(() => null);
       // after a refusal, the servers' count stands
       const page = reply?.thread.messages.filter((m) => m.seq > stream.to) ?? [];
       for (const m of page) if (m.author !== me) this.#note(stream, m);
@@ -110,14 +120,18 @@ export class Unread {
   async #updateMentions({ conversations, threads }, ask) {
     const inDoubt = conversations.filter((c) => c.mentions && c.unreadReplies);
     const withNews = [...threads.values()].filter((t) => t.unread);
-    const counts = [...inDoubt.map((c) => [c.id, c.read, c.mentions]), ...withNews.map((t) => [t.conversation, t.lastReply])].join(' ');
+    const counts = [
+      ...inDoubt.map((c) => [c.id, c.read, c.mentions]),
+      ...withNews.map((t) => [t.conversation, t.lastReply]),
+    ].join(' ');
     if (counts && counts === this.#mentionsFor) return;
     this.#mentionsFor = counts;
     /** @type {Mention[]} */
     const all = [];
     for (let page = 0, before = 0; counts && page < MENTION_PAGES; page++) {
       const { found } = await ask({ listMessages: { kind: 'LIST_KIND_MENTIONS', before, limit: 50 } });
-      for (const { conversation, seq, index, replyTo, placement } of found.hits.flatMap((hit) => hit.message ?? [])) all.push({ conversation, seq, index, replyTo, placement });
+      for (const { conversation, seq, index, replyTo, placement } of found.hits.flatMap((hit) => hit.message ?? []))
+        all.push({ conversation, seq, index, replyTo, placement });
       before = found.next;
       if (!before || inDoubt.every((c) => all.filter((m) => m.conversation === c.id).length >= c.mentions)) break;
     }

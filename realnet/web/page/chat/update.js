@@ -39,7 +39,7 @@ let dueTimer = 0;
 let wake = () => {};
 
 /** @returns {string[]} the versions that tabs have left, and that of 0.2 */
-const earlierVersions = () => ['', ...localStorage.getItem('earlier versions')?.split(' ') ?? []];
+const earlierVersions = () => ['', ...(localStorage.getItem('earlier versions')?.split(' ') ?? [])];
 
 /** @param {Response | undefined} index */
 const versionOf = async (index) => (await index?.text())?.match(/data-version="(\w+)"/)?.[1];
@@ -55,7 +55,7 @@ async function keepWorker() {
  * @param {Page} page @param {boolean} replace also if another version is kept
  */
 async function keep(page, replace) {
-  const cache = workers && await caches.open(Start.CACHE).catch(() => null);
+  const cache = workers && (await caches.open(Start.CACHE).catch(() => null));
   if (!cache) return;
   const before = await versionOf(await cache.match('/', { ignoreVary: true }));
   if (before && before !== page.version && !replace) return;
@@ -124,7 +124,15 @@ async function reloadIfQuiet() {
   if (!isQuiet() || !other) return;
   try {
     sessionStorage.setItem('updating', other.version);
-    localStorage.setItem('earlier versions', [...earlierVersions().filter((v) => v && v !== other?.version).slice(-4), Start.version].join(' '));
+    localStorage.setItem(
+      'earlier versions',
+      [
+        ...earlierVersions()
+          .filter((v) => v && v !== other?.version)
+          .slice(-4),
+        Start.version,
+      ].join(' '),
+    );
   } finally {
     location.reload();
   }
@@ -148,7 +156,9 @@ async function follow() {
   // the reload has brought another version: no loop
   if (expected !== null && expected !== Start.version) await sleep(MIN_PAUSE_MS);
   for (let opened = expected === null; ; opened = false) {
-    const woken = new Promise((resolve) => { wake = () => resolve(null); });
+    const woken = new Promise((resolve) => {
+      wake = () => resolve(null);
+    });
     checkedAt = Date.now();
     pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
     try {
@@ -162,7 +172,13 @@ async function follow() {
 }
 
 for (const type of ['keydown', 'input', 'pointerdown', 'touchmove', 'wheel', 'compositionupdate']) {
-  addEventListener(type, () => { lastInput = performance.now(); }, { capture: true, passive: true });
+  addEventListener(
+    type,
+    () => {
+      lastInput = performance.now();
+    },
+    { capture: true, passive: true },
+  );
 }
 document.addEventListener('visibilitychange', () => (other || Date.now() - checkedAt > STALE_MS) && wake());
 on('offline', checkSoon); // the new version may refuse this tab's socket

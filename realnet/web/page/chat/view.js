@@ -34,7 +34,9 @@ export class View {
 
   /** fold keeps only the last of an author's messages in a row that were erased, or removed by one person. Threads stay. @param {Message[]} messages */
   fold(messages) {
-    const keys = messages.map((m) => (m.authorErased || m.removedBy) && !activityOf(m).replies && `${m.author} ${m.removedBy}`);
+    const keys = messages.map(
+      (m) => (m.authorErased || m.removedBy) && !activityOf(m).replies && `${m.author} ${m.removedBy}`,
+    );
     return messages.filter((_, i) => !(keys[i] && keys[i] === keys[i + 1] && this.runs.add(messages[i + 1].seq)));
   }
 }

@@ -29,12 +29,23 @@ let phase = 'idle';
 let hasListed = false;
 
 /** @returns {Facts} */
-const facts = () => ({ me: state.me.uid, conversations: joined(), threads, unread, seen, alertsOf, choiceOf, drafts, open: state.open?.id ?? 0 });
+const facts = () => ({
+  me: state.me.uid,
+  conversations: joined(),
+  threads,
+  unread,
+  seen,
+  alertsOf,
+  choiceOf,
+  drafts,
+  open: state.open?.id ?? 0,
+});
 
 export const signs = signsOf(facts());
 
 /** newReplies counts what waits in a thread. @param {number} conversation @param {number} root */
-export const newReplies = (conversation, root, from = signs) => from.conversations.get(conversation)?.threads.find((t) => t.root === root)?.n ?? 0;
+export const newReplies = (conversation, root, from = signs) =>
+  from.conversations.get(conversation)?.threads.find((t) => t.root === root)?.n ?? 0;
 
 /** countOf is the one number for a place that has no room for two. @param {{id: number}} c */
 export function countOf({ id }) {
@@ -52,7 +63,8 @@ function decide() {
   const was = { ...signs };
   Object.assign(signs, signsOf(facts()));
   emit('counted');
-  for (const { conversation, root } of threads.values()) if (newReplies(conversation, root, was) !== newReplies(conversation, root)) tell({ conversation, seq: root });
+  for (const { conversation, root } of threads.values())
+    if (newReplies(conversation, root, was) !== newReplies(conversation, root)) tell({ conversation, seq: root });
 }
 
 export function recount() {
@@ -111,7 +123,7 @@ export async function followedThreads(query = ask, before = 0) {
 
 async function loadThreads() {
   if (!knowsLevel7()) return;
-  const mine = unconfirmed = new Set(threads.keys());
+  const mine = (unconfirmed = new Set(threads.keys()));
   const answer = await followedThreads().catch(() => null);
   if (!answer || mine !== unconfirmed) return;
   for (const m of answer.roots) mine.delete(streamKey(m.conversation, m.seq));

@@ -11,15 +11,18 @@ let address = location.href; // of entry
 
 /** layers gives the button that closes each open layer, from the bottom up. */
 function layers() {
-  const buttons = /** @type {HTMLElement[]} */ ([...document.querySelectorAll('.menu #close-menu, dialog[open] .close')]);
+  const buttons = /** @type {HTMLElement[]} */ ([
+    ...document.querySelectorAll('.menu #close-menu, dialog[open] .close'),
+  ]);
   return buttons.filter((button) => button.offsetParent);
 }
 
 /** layerOpened makes sure that each open layer has an entry. */
 export function layerOpened() {
   [entry, address] = [history.state ?? {}, location.href];
-  if (!entry.stack) history.replaceState(entry = { ...entry, stack: Math.random(), depth: 0 }, '');
-  for (let depth = (entry.depth ?? 0) + 1; depth <= layers().length; depth++) history.pushState(entry = { ...entry, depth }, '');
+  if (!entry.stack) history.replaceState((entry = { ...entry, stack: Math.random(), depth: 0 }), '');
+  for (let depth = (entry.depth ?? 0) + 1; depth <= layers().length; depth++)
+    history.pushState((entry = { ...entry, depth }), '');
 }
 
 addEventListener('popstate', () => {

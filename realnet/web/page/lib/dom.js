@@ -34,7 +34,10 @@ export function el(kind, first, ...children) {
   if (classes.length > 0) node.className = classes.join(' ');
   if (first?.constructor === Object) Object.assign(node, first);
   else children.unshift(/** @type {Child} */ (first));
-  return fill(node, tag === 'bdi' ? nodesOf(children).map((child) => (typeof child === 'string' ? contained(child) : child)) : children);
+  return fill(
+    node,
+    tag === 'bdi' ? nodesOf(children).map((child) => (typeof child === 'string' ? contained(child) : child)) : children,
+  );
 }
 
 /**
@@ -96,8 +99,13 @@ export function reconcile(parent, items, keyOf, render) {
 export function focusKeeper() {
   /** @type {string[]} */
   const ids = [];
-  for (let node = document.activeElement; node && ids.length < 2; node = node.parentElement) if (node.id) ids.push(node.id);
-  return () => ids.map((id) => document.getElementById(id)).find(Boolean)?.focus({ preventScroll: true });
+  for (let node = document.activeElement; node && ids.length < 2; node = node.parentElement)
+    if (node.id) ids.push(node.id);
+  return () =>
+    ids
+      .map((id) => document.getElementById(id))
+      .find(Boolean)
+      ?.focus({ preventScroll: true });
 }
 
 /**
@@ -129,7 +137,15 @@ export function button(label, action, style = '') {
 
 /** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} properties @param {Child} hint */
 export function field(label, name, properties = {}, hint = '') {
-  const input = el('input', { name, dir: 'auto', required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: false, ...properties });
+  const input = el('input', {
+    name,
+    dir: 'auto',
+    required: true,
+    autocomplete: 'off',
+    autocapitalize: 'none',
+    spellcheck: false,
+    ...properties,
+  });
   return el('label.field', label, input, hint && el('small', hint));
 }
 
@@ -188,7 +204,10 @@ export function placeDialog(from) {
   const { offsetWidth: width, offsetHeight: height, style } = theDialog();
   const { right = innerWidth, top = 0, bottom = 0 } = from ?? {};
   style.setProperty('--x', `${Math.max(8, Math.min(right - width / 2, innerWidth - width - 8))}px`);
-  style.setProperty('--y', `${Math.max(8, Math.min(bottom + height + 12 < innerHeight ? bottom + 4 : top - height - 4, innerHeight - height - 8))}px`);
+  style.setProperty(
+    '--y',
+    `${Math.max(8, Math.min(bottom + height + 12 < innerHeight ? bottom + 4 : top - height - 4, innerHeight - height - 8))}px`,
+  );
 }
 
 export const closeDialog = () => theDialog().close();
@@ -216,7 +235,13 @@ export async function load(part, render) {
   } catch (error) {
     if (!isShown()) return;
     showError(/** @type {Error} */ (error));
-    fill(part, el('div.buttons', button('Try again', () => load(part, render))));
+    fill(
+      part,
+      el(
+        'div.buttons',
+        button('Try again', () => load(part, render)),
+      ),
+    );
   }
 }
 
@@ -228,10 +253,15 @@ export const textFields = (parent) => [...parent.querySelectorAll('input')].filt
  * @param {string} title @param {Child} fields @param {string} label @param {(values: Values) => unknown} submit @param {Classes} [style]
  */
 export function formDialog(title, fields, label, submit, style) {
-  const node = form(fields, label, async (values) => {
-    await submit(values);
-    if (node.isConnected) closeDialog();
-  }, style);
+  const node = form(
+    fields,
+    label,
+    async (values) => {
+      await submit(values);
+      if (node.isConnected) closeDialog();
+    },
+    style,
+  );
   dialog(title, node);
 }
 

@@ -54,9 +54,32 @@ export const state = {
 
 /** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
 const listeners = {
-  online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [], renamed: [],
-  activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
-  chosen: [], drafted: [], returning: [], drawn: [],
+  online: [],
+  offline: [],
+  ended: [],
+  wentBack: [],
+  push: [],
+  summary: [],
+  changed: [],
+  listed: [],
+  reconnected: [],
+  outbox: [],
+  renamed: [],
+  activity: [],
+  typist: [],
+  composing: [],
+  typed: [],
+  seen: [],
+  upgraded: [],
+  opened: [],
+  counted: [],
+  notifyChanged: [],
+  erasing: [],
+  erased: [],
+  chosen: [],
+  drafted: [],
+  returning: [],
+  drawn: [],
 };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
@@ -114,7 +137,8 @@ on('ended', () => {
 
 // A tab that slept while another account signed in has not heard of the end of the last one.
 on('online', () => {
-  for (const key of Object.keys(sessionStorage)) if (/^\d+:/.test(key) && !key.startsWith(`${accountKey()}/`)) sessionStorage.removeItem(key);
+  for (const key of Object.keys(sessionStorage))
+    if (/^\d+:/.test(key) && !key.startsWith(`${accountKey()}/`)) sessionStorage.removeItem(key);
 });
 
 /** @param {{name: string}} conversation */
@@ -124,7 +148,8 @@ export const isRoom = (conversation) => conversation.name.startsWith('#');
 export const isGroup = (conversation) => conversation.name.includes(',');
 
 // teamName is the setting team-name, or else the cluster's name. "home" is only the default of parleyd init.
-export const teamName = () => state.hello.policy.teamName?.trim() || (state.hello.clusterName === 'home' ? 'Parley' : state.hello.clusterName);
+export const teamName = () =>
+  state.hello.policy.teamName?.trim() || (state.hello.clusterName === 'home' ? 'Parley' : state.hello.clusterName);
 
 // knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles, groups, threads, typing.
 export const knowsLevel7 = () => state.hello.level >= 7;

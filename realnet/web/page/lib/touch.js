@@ -8,14 +8,22 @@ export const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
 export function watchFlicks(list) {
   let isHeld = false;
   let movedAt = -Infinity;
-  const lifted = () => { isHeld = false; };
-  list.addEventListener('scroll', () => { movedAt = performance.now(); });
+  const lifted = () => {
+    isHeld = false;
+  };
+  list.addEventListener('scroll', () => {
+    movedAt = performance.now();
+  });
   // eslint-disable-next-line safari/scripts -- Safari on iOS has it
-  list.addEventListener('touchstart', ({ target }) => {
-    isHeld = true;
-    // the target may have left the list by then
-    for (const type of ['touchend', 'touchcancel']) target?.addEventListener(type, lifted);
-  }, { passive: true });
+  list.addEventListener(
+    'touchstart',
+    ({ target }) => {
+      isHeld = true;
+      // the target may have left the list by then
+      for (const type of ['touchend', 'touchcancel']) target?.addEventListener(type, lifted);
+    },
+    { passive: true },
+  );
   return () => isHeld || (isTouchScreen() && performance.now() - movedAt < REST_MS);
 }
 
@@ -26,8 +34,13 @@ function avoidKeyboard() {
   const hasKeyboard = covered > 40 && scale < 1.01; // zooming in also shows less of the page
   if (hasKeyboard) scrollTo(0, 0);
   const top = visualViewport?.offsetTop ?? 0;
-  const sizes = { top: `calc(${top}px + env(safe-area-inset-top))`, bottom: `${Math.max(covered - top, 0)}px`, visible: `${height}px` };
-  for (const [name, size] of Object.entries(sizes)) document.documentElement.style.setProperty(`--${name}`, hasKeyboard ? size : '');
+  const sizes = {
+    top: `calc(${top}px + env(safe-area-inset-top))`,
+    bottom: `${Math.max(covered - top, 0)}px`,
+    visible: `${height}px`,
+  };
+  for (const [name, size] of Object.entries(sizes))
+    document.documentElement.style.setProperty(`--${name}`, hasKeyboard ? size : '');
   if (hasKeyboard) document.querySelector('input:focus')?.scrollIntoView({ block: 'nearest' });
 }
 

@@ -53,13 +53,23 @@ const HIDDEN_RETURN_MS = 4000;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
-const OLDER = /** @type {Received.Reply} */ ({ class: 'CLASS_NOT_APPLIED', code: 'E_OLDER_SERVER', why: 'Threads work once this server is upgraded.' });
+const OLDER = /** @type {Received.Reply} */ ({
+  class: 'CLASS_NOT_APPLIED',
+  code: 'E_OLDER_SERVER',
+  why: 'Threads work once this server is upgraded.',
+});
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
 export const LEVEL = 8;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
-const EVENTS = ['EVENT_KIND_MESSAGE', 'EVENT_KIND_UNDELIVERABLE', 'EVENT_KIND_CATCH_UP', 'EVENT_KIND_EDIT', 'EVENT_KIND_REMOVED'];
+const EVENTS = [
+  'EVENT_KIND_MESSAGE',
+  'EVENT_KIND_UNDELIVERABLE',
+  'EVENT_KIND_CATCH_UP',
+  'EVENT_KIND_EDIT',
+  'EVENT_KIND_REMOVED',
+];
 /** @type {{[why in Received.Why]?: string}} */
 const ENDINGS = {
   WHY_TAKEN_OVER: 'E_FENCED',
@@ -110,11 +120,11 @@ export function connect() {
   const early = takeEarlySocket(url);
   socket = early ?? new WebSocket(url);
   state.connection = crypto.randomUUID();
-  const begin = socket.onopen = () => {
+  const begin = (socket.onopen = () => {
     opened(mine, performance.now());
     endSearch();
     (early ? attachAtOnce : attach)();
-  };
+  });
   socket.onmessage = (event) => {
     heard(mine, performance.now());
     endSearch();
@@ -141,7 +151,10 @@ function after(ms, action) {
 function keepWatch() {
   if (!socket || !watch) return;
   const [oldest] = calls.values();
-  after(watchDue(watch, { busySince: oldest?.since ?? Infinity, visible: !document.hidden }) - performance.now(), checkSocket);
+  after(
+    watchDue(watch, { busySince: oldest?.since ?? Infinity, visible: !document.hidden }) - performance.now(),
+    checkSocket,
+  );
 }
 
 function checkSocket() {
@@ -226,7 +239,8 @@ async function identify() {
 }
 
 /** @param {{epoch: number, index: number}} from the server first catches up to there */
-const askForFeed = ({ epoch, index }) => send({ attaches: [{ sub: 1, fromCursor: true, epoch, index, rooms: true, reads: true, live: true, level: LEVEL }] });
+const askForFeed = ({ epoch, index }) =>
+  send({ attaches: [{ sub: 1, fromCursor: true, epoch, index, rooms: true, reads: true, live: true, level: LEVEL }] });
 
 async function attach() {
   const who = await identify();
@@ -236,7 +250,7 @@ async function attach() {
 // attachAtOnce is for a page that has shown nothing yet. It sends its first questions together, but uses no answer before that of identify.
 // A server that is behind may refuse the feed. The next connection then takes one step after the other.
 async function attachAtOnce() {
-  const frames = held = /** @type {Frame[]} */ ([]);
+  const frames = (held = /** @type {Frame[]} */ ([]));
   askForFeed(position());
   const identified = identify();
   emit('returning');
@@ -265,7 +279,7 @@ async function callOrTake(query) {
   const key = JSON.stringify(query);
   const asked = ahead.get(key);
   ahead.delete(key);
-  const reply = asked && await asked;
+  const reply = asked && (await asked);
   return reply && reply.index >= Math.max(feed.since, query.history ? pushedIndex : 0) ? reply : call(query);
 }
 
@@ -313,7 +327,8 @@ function receive({ error, hello, servers, address, attached = [], pushes = [], r
   takePushes(pushes);
   for (const reply of replies) {
     if (reply.id !== PROBE) calls.get(reply.id)?.answer(reply);
-    else if (watch && !probeAnswered(watch, performance.now(), reply.code, calls.size > 0)) abandon(explain('E_UNAVAILABLE'));
+    else if (watch && !probeAnswered(watch, performance.now(), reply.code, calls.size > 0))
+      abandon(explain('E_UNAVAILABLE'));
   }
   for (const c of closings) {
     const code = ENDINGS[c.why];
@@ -403,7 +418,8 @@ export function askNow(query) {
 const survivors = new Map();
 
 /** @param {Anchor} at */
-export const survivalQuery = ({ epoch, index, check }) => /** @type {{whoami: {}}} */ ({ whoami: {}, epoch, anchor: index, check });
+export const survivalQuery = ({ epoch, index, check }) =>
+  /** @type {{whoami: {}}} */ ({ whoami: {}, epoch, anchor: index, check });
 
 /**
  * hasSurvived says whether the cluster still has its log up to a position. If not, the ids and numbers that the page knew there may
@@ -413,11 +429,16 @@ export const survivalQuery = ({ epoch, index, check }) => /** @type {{whoami: {}
 export async function hasSurvived(at) {
   if (at.epoch !== state.hello.epoch) return Outbox.survived(at, state.hello);
   const key = JSON.stringify(at);
-  const answer = survivors.get(key) ?? ask(survivalQuery(at)).then(() => true, (/** @type {Refusal} */ error) => {
-    if (error.code === 'E_OTHER_HISTORY') return false;
-    survivors.delete(key);
-    throw error;
-  });
+  const answer =
+    survivors.get(key) ??
+    ask(survivalQuery(at)).then(
+      () => true,
+      (/** @type {Refusal} */ error) => {
+        if (error.code === 'E_OTHER_HISTORY') return false;
+        survivors.delete(key);
+        throw error;
+      },
+    );
   survivors.set(key, answer);
   return answer;
 }

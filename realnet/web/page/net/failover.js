@@ -163,7 +163,12 @@ export function newSearch(memory, home, current, leaving, now) {
   const first = leaving ? servers.filter((address) => address !== current) : [current];
   const addresses = [...new Set([...servers, home])];
   const later = addresses.some((address) => first.includes(address)) ? now + HEAD_START_MS : now;
-  const all = addresses.map((address) => ({ address, due: first.includes(address) ? now : later, tries: 0, answered: false }));
+  const all = addresses.map((address) => ({
+    address,
+    due: first.includes(address) ? now : later,
+    tries: 0,
+    answered: false,
+  }));
   return { home, memory, began: now, best: null, all };
 }
 
@@ -182,13 +187,20 @@ export function toAsk(search, now) {
  * @template {Answer} A @param {Search<A>} search @param {string} address @param {A | null} answer @param {number} asked @param {number} now
  */
 export function answered(search, address, answer, asked, now) {
-  for (const c of search.all) if (c.address === address) Object.assign(c, { due: now + REFUSED_MS, tries: 0, answered: true });
+  for (const c of search.all)
+    if (c.address === address) Object.assign(c, { due: now + REFUSED_MS, tries: 0, answered: true });
   if (search.all.every((c) => c.tries === 0)) for (const c of search.all) if (!c.answered) c.due = now;
   if (!answer) return;
   const { memory, home } = search;
   // other pages change this cookie, too
   const atHome = hostOf(address) === hostOf(home) && !memory.outdated.includes(hostOf(home));
-  const found = { address, answer, tripMs: now - asked, ready: isReady(answer), trusted: atHome || (answer.device ?? '') === memory.device };
+  const found = {
+    address,
+    answer,
+    tripMs: now - asked,
+    ready: isReady(answer),
+    trusted: atHome || (answer.device ?? '') === memory.device,
+  };
   if (!search.best || rank(found, memory) > rank(search.best, memory)) search.best = found;
 }
 

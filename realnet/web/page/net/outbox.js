@@ -41,7 +41,14 @@ const Outbox = (() => {
   const CLOCK_SLACK_MS = 600000; // between a device and a server
 
   // Repeating does not help against these. They are "not applied", which is not final, so the number is closed with a Void.
-  const HOPELESS = ['E_BAD_PASSWORD', 'E_SHORT_PASSWORD', 'E_TOO_MANY_GUESSES', 'E_TOO_LARGE', 'E_OLDER_SERVER', 'E_BAD_REQUEST'];
+  const HOPELESS = [
+    'E_BAD_PASSWORD',
+    'E_SHORT_PASSWORD',
+    'E_TOO_MANY_GUESSES',
+    'E_TOO_LARGE',
+    'E_OLDER_SERVER',
+    'E_BAD_REQUEST',
+  ];
 
   function empty() {
     return {
@@ -93,7 +100,9 @@ const Outbox = (() => {
    */
   function supersedes(epoch, known, now) {
     if (epoch <= 1 || epoch === known.epoch || epoch === known.left) return false;
-    return epoch > known.epoch || ((known.falseEpoch || known.epoch > now + CLOCK_SLACK_MS) && epoch <= now + CLOCK_SLACK_MS);
+    return (
+      epoch > known.epoch || ((known.falseEpoch || known.epoch > now + CLOCK_SLACK_MS) && epoch <= now + CLOCK_SLACK_MS)
+    );
   }
 
   /**
@@ -177,7 +186,9 @@ const Outbox = (() => {
    * @param {Box} box @param {NewLine} line @param {number} now @returns {Settled[]}
    */
   function add(box, line, now) {
-    (line.files ? box.held : box.lines).push(/** @type {Line} */ ({ ...line, added: now, dseq: 0, tries: 0, givenUp: '' }));
+    (line.files ? box.held : box.lines).push(
+      /** @type {Line} */ ({ ...line, added: now, dseq: 0, tries: 0, givenUp: '' }),
+    );
     return box.stopped ? stop(box, box.stopped) : [];
   }
 
@@ -201,7 +212,8 @@ const Outbox = (() => {
     }
     if (line.dseq === 0) line.dseq = box.next;
     // The ids may now mean other files. A line with a lower number has been decided, and gets its answer again.
-    if (line.history && line.history !== historyOf(box) && line.dseq === box.next && !line.givenUp) line.givenUp = 'E_NO_SUCH_FILE';
+    if (line.history && line.history !== historyOf(box) && line.dseq === box.next && !line.givenUp)
+      line.givenUp = 'E_NO_SUCH_FILE';
     if (line.tries === 0) line.after = session.index; // its place in the log can only be a later one
     anchorAt(box, session); // so the box hears if that position is lost
     line.tries++;
@@ -213,7 +225,13 @@ const Outbox = (() => {
   function begin(box, { connection }, now, id, call) {
     box.due = now + REPEAT_MS;
     const { index = 0, check = 0 } = box.anchor?.epoch === box.epoch ? box.anchor : {};
-    return { id, device: box.device, connection, rollbacks: box.rollbacks, call: { ...call, epoch: box.epoch, anchor: index, check } };
+    return {
+      id,
+      device: box.device,
+      connection,
+      rollbacks: box.rollbacks,
+      call: { ...call, epoch: box.epoch, anchor: index, check },
+    };
   }
 
   /** @param {Box} box @param {Session} session */
@@ -333,10 +351,13 @@ const Outbox = (() => {
     const line = /** @type {Line} */ (box.lines.shift());
     if (line.text && !code && reply) {
       const { conversation = line.conversation, seq } = reply.result ?? {};
-      box.receipts = box.receipts.concat({ ...line, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check }).slice(-MAX_RECEIPTS);
+      box.receipts = box.receipts
+        .concat({ ...line, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check })
+        .slice(-MAX_RECEIPTS);
     }
     const givenUp = line.givenUp === code ? '' : line.givenUp;
-    if (line.files && code.includes('FILE')) box.held.push({ ...line, dseq: 0, tries: 0, givenUp, round: (line.round ?? 0) + 1 });
+    if (line.files && code.includes('FILE'))
+      box.held.push({ ...line, dseq: 0, tries: 0, givenUp, round: (line.round ?? 0) + 1 });
     else if (line.text && code && code !== 'E_CANCELLED') box.failed.push({ ...line, code });
     return { id: line.id, code, reply };
   }
@@ -405,5 +426,22 @@ const Outbox = (() => {
     return [];
   }
 
-  return { empty, connected, supersedes, survived, historyOf, rely, add, attempt, hasWork, wait, answer, cancel, discard, resend, asResent, rename };
+  return {
+    empty,
+    connected,
+    supersedes,
+    survived,
+    historyOf,
+    rely,
+    add,
+    attempt,
+    hasWork,
+    wait,
+    answer,
+    cancel,
+    discard,
+    resend,
+    asResent,
+    rename,
+  };
 })();

@@ -11,10 +11,12 @@ export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - bet
  * needsUpgrade says that an error comes from a call which the servers do not know yet. Version 0.2 takes such a call for a damaged one.
  * @param {unknown} error
  */
-export const needsUpgrade = (error) => error instanceof Refusal && (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && !knowsLevel7()));
+export const needsUpgrade = (error) =>
+  error instanceof Refusal && (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && !knowsLevel7()));
 
 /** @param {Details} reply */
-const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
+const again = (reply) =>
+  reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.';
 
 /**
  * LIMITS has the words for each limit that a refusal can name, by its setting. # is its value.
@@ -54,7 +56,7 @@ const setting = (name) => `The limit is the setting ${name}, which an operator c
 const limited = (otherwise) => (reply) => {
   const [name, value] = (reply.result?.label ?? '').split('=');
   const text = LIMITS[name];
-  return text ? `${text.replace('#', value)} ${setting(name)}` : FIXED[name]?.replace('#', value) ?? otherwise;
+  return text ? `${text.replace('#', value)} ${setting(name)}` : (FIXED[name]?.replace('#', value) ?? otherwise);
 };
 
 /** @type {Record<string, string | ((reply: Details) => string) | undefined>} */
@@ -64,8 +66,10 @@ const TEXTS = {
   E_BAD_CHOICE: 'The servers do not take this choice. Load the page again.',
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'That name or password is wrong.' : 'That password is wrong.'),
-  E_BAD_REQUEST: (reply) => (!knowsLevel7() ? 'This server runs an older version of Parley. This works once it is upgraded.'
-    : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`),
+  E_BAD_REQUEST: (reply) =>
+    !knowsLevel7()
+      ? 'This server runs an older version of Parley. This works once it is upgraded.'
+      : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`,
   E_BAD_TEXT: limited('The text has characters that cannot be stored.'),
   E_BLOCKED: 'You have blocked this person. Unblock them under Details.',
   E_BUSY: 'The server is busy.',
@@ -82,13 +86,18 @@ const TEXTS = {
   E_NO_SUCH_ROOM: 'There is no such room, or it is archived, or only its members see it.',
   E_NO_SUCH_USER: 'Nobody here has that name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
-  E_NOT_ALLOWED: (reply) => (reply.result?.label === 'owners-only' ? 'Only owners begin messages in this room. You can reply in threads.' : 'You are not allowed to do that.'),
+  E_NOT_ALLOWED: (reply) =>
+    reply.result?.label === 'owners-only'
+      ? 'Only owners begin messages in this room. You can reply in threads.'
+      : 'You are not allowed to do that.',
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
   E_OFFLINE: 'There is no connection. Try again when it is back.',
-  E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why || 'Once all run the new version, an operator runs parleyd upgrade.'}`,
+  E_OLDER_SERVER: (reply) =>
+    `The servers are not ready for this yet. ${reply.why || 'Once all run the new version, an operator runs parleyd upgrade.'}`,
   E_QUEUE_FULL: `Too many messages wait for this person. Try again when they have been here. ${setting('max-queue')}`,
-  E_RATE: (reply) => `That is too much at once${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,
+  E_RATE: (reply) =>
+    `That is too much at once${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,
   E_RECREATED: 'That account was deleted. Somebody else has its name now.',
   E_REGISTRATION_CLOSED: 'Nobody can sign up here at present.',
   E_REPLICAS_DIFFER: 'The servers hold different data. An operator has to look at them.',
@@ -122,7 +131,15 @@ export const addRefusals = (texts) => Object.assign(TEXTS, texts);
  * FIELDS names the field of a form that a refusal is about.
  * @type {Record<string, string | undefined>}
  */
-const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_NOT_CONFIRMED: 'name', E_BAD_PASSWORD: 'password', E_BAD_CODE: 'code', E_CODE_USED: 'code' };
+const FIELDS = {
+  E_BAD_NAME: 'name',
+  E_NAME_TAKEN: 'name',
+  E_NO_SUCH_USER: 'name',
+  E_NOT_CONFIRMED: 'name',
+  E_BAD_PASSWORD: 'password',
+  E_BAD_CODE: 'code',
+  E_CODE_USED: 'code',
+};
 /** @type {Record<string, string | undefined>} the same by the limit */
 const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 'status' };
 

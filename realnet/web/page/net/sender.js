@@ -8,8 +8,12 @@ import { Refusal } from './refusals.js';
 const OPEN_MS = 15000;
 
 // After a time in the background, iOS may give a page no database until it loads anew. An installed page has no button for that.
-const reloadOffer = el('div.absent.storage', { role: 'alert' }, el('p', 'This browser’s storage does not work, so nothing can be sent. Your draft is kept.'),
-  button('Reload', () => location.reload()));
+const reloadOffer = el(
+  'div.absent.storage',
+  { role: 'alert' },
+  el('p', 'This browser’s storage does not work, so nothing can be sent. Your draft is kept.'),
+  button('Reload', () => location.reload()),
+);
 const tabs = new BroadcastChannel('outbox');
 /** @typedef {Pick<Sent.Call, 'password' | 'newPassword' | 'way' | 'proof'>} Passwords and other proofs, which are never stored */
 /** @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>} this tab's commands, by line */
@@ -19,7 +23,13 @@ let database = null;
 let timer = 0;
 
 function session() {
-  const { device, connection, index, check, hello: { epoch, ancestors } } = state;
+  const {
+    device,
+    connection,
+    index,
+    check,
+    hello: { epoch, ancestors },
+  } = state;
   return { device, connection, index, check, epoch, ancestors };
 }
 
@@ -109,7 +119,9 @@ function heard(settled) {
 async function pump() {
   clearTimeout(timer);
   timer = setTimeout(pump, 5000); // should the storage fail
-  const done = await transact((b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()])).catch(() => null);
+  const done = await transact(
+    (b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()]),
+  ).catch(() => null);
   if (!done) return; // the offer to reload says so
   const { box, result: sent } = done;
   clearTimeout(timer);
@@ -165,7 +177,8 @@ export function run(command, passwords, about) {
  * runNow is run for a dialog that waits for the reply. While the page is offline, it throws a Refusal at once.
  * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
  */
-export const runNow = (command, passwords, about) => (state.online ? run(command, passwords, about) : Promise.reject(new Refusal('E_OFFLINE')));
+export const runNow = (command, passwords, about) =>
+  state.online ? run(command, passwords, about) : Promise.reject(new Refusal('E_OFFLINE'));
 
 /** @param {string} id */
 export const cancel = (id) => update((box) => Outbox.cancel(box, id));
@@ -176,14 +189,23 @@ export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.rand
 /** @param {string} id @param {string} name */
 export const rename = (id, name) => update((box) => Outbox.rename(box, id, name));
 /** @param {string} code */
-export const setNotice = (code) => update((box) => { box.notice = code; });
+export const setNotice = (code) =>
+  update((box) => {
+    box.notice = code;
+  });
 
 // forgetOutbox also deletes the files that parts/upload/store.js keeps. It waits for that, because the page is left next.
 export async function forgetOutbox() {
-  await new Promise((done) => Object.assign(indexedDB.deleteDatabase(accountKey()), { onsuccess: done, onerror: done, onblocked: done }));
+  await new Promise((done) =>
+    Object.assign(indexedDB.deleteDatabase(accountKey()), { onsuccess: done, onerror: done, onblocked: done }),
+  );
   return transact((box) => Object.assign(box, Outbox.empty()));
 }
 
 /** textsIn sorts the failed ones, as a rollback takes back the last one first. @param {Box} box */
-export const textsIn = (box) => [...box.failed.map(Outbox.asResent).sort((a, b) => a.added - b.added), ...box.lines.filter((line) => line.text), ...box.held];
+export const textsIn = (box) => [
+  ...box.failed.map(Outbox.asResent).sort((a, b) => a.added - b.added),
+  ...box.lines.filter((line) => line.text),
+  ...box.held,
+];
 export const unsentTexts = async () => (await transact(textsIn)).result;

@@ -75,7 +75,15 @@ async function fetchJSON(method, url, signal, withinMs, body) {
   try {
     signal.throwIfAborted();
     // With the cache, a browser holds a request back while an earlier one for the same URL hangs.
-    return await (await fetch(url, { method, body: JSON.stringify(body), credentials: 'include', cache: 'no-store', signal: stop.signal })).json();
+    return await (
+      await fetch(url, {
+        method,
+        body: JSON.stringify(body),
+        credentials: 'include',
+        cache: 'no-store',
+        signal: stop.signal,
+      })
+    ).json();
   } catch {
     return null;
   } finally {
@@ -94,7 +102,10 @@ async function askSession(address, signal) {
   }
   early?.stop.abort();
   const began = performance.now();
-  return { answer: await fetchJSON('GET', `${address}/api/session`, signal, REQUEST_MS), tookMs: performance.now() - began };
+  return {
+    answer: await fetchJSON('GET', `${address}/api/session`, signal, REQUEST_MS),
+    tookMs: performance.now() - began,
+  };
 }
 
 /** @param {Search<SignIn>} search @param {AbortSignal} [signal] @returns {Promise<Found<SignIn> | null>} */
@@ -140,7 +151,9 @@ export async function findServer(leaving, signal) {
  */
 export function learnServers(servers) {
   if (servers.join() === recall().servers.join()) return;
-  remember((memory) => { memory.servers = servers; });
+  remember((memory) => {
+    memory.servers = servers;
+  });
   updateCookies();
 }
 
@@ -159,13 +172,17 @@ function updateCookies() {
   /** @param {string} address */
   function done(address) {
     left = left.filter((other) => hostOf(other) !== hostOf(address));
-    remember((memory) => { memory.outdated = memory.outdated.filter((host) => host !== hostOf(address) || memory.device !== device); });
+    remember((memory) => {
+      memory.outdated = memory.outdated.filter((host) => host !== hostOf(address) || memory.device !== device);
+    });
   }
 
   async function attempt(pauseMs = 1000) {
     if (left.length === 0 || signal.aborted || recall().device !== device) return;
-    const update = device ? await cookieSetter(device, signal) : (/** @type {string} */ address) => fetchJSON('DELETE', `${address}/api/session`, signal, COOKIE_MS);
-    await Promise.all(left.map(async (address) => await update(address) && done(address)));
+    const update = device
+      ? await cookieSetter(device, signal)
+      : (/** @type {string} */ address) => fetchJSON('DELETE', `${address}/api/session`, signal, COOKIE_MS);
+    await Promise.all(left.map(async (address) => (await update(address)) && done(address)));
     setTimeout(attempt, pauseMs, Math.min(2 * pauseMs, 15000));
   }
   return attempt();
@@ -186,10 +203,14 @@ export async function renewCookies() {
  */
 async function cookieSetter(device, signal) {
   /** @type {{address: string, ticket: string}[]} */
-  const all = (await fetchJSON('POST', `${current.address}/api/tickets?device=${device}`, signal, COOKIE_MS))?.tickets ?? [];
+  const all =
+    (await fetchJSON('POST', `${current.address}/api/tickets?device=${device}`, signal, COOKIE_MS))?.tickets ?? [];
   return async (/** @type {string} */ address) => {
     const tickets = all.filter((ticket) => address === home || address === ticket.address);
-    return tickets.length > 0 && (await fetchJSON('POST', `${address}/api/cookie`, signal, COOKIE_MS, { tickets }))?.device === device;
+    return (
+      tickets.length > 0 &&
+      (await fetchJSON('POST', `${address}/api/cookie`, signal, COOKIE_MS, { tickets }))?.device === device
+    );
   };
 }
 

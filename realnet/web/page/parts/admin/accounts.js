@@ -31,11 +31,28 @@ const roleOf = (a) => (a.admin ? 'Administrator' : a.guest ? 'Guest' : 'Member')
 const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
 
 /** @param {Account} a */
-const stateOf = (a) => (a.suspended ? tag('Suspended', true) : a.removed ? tag('Removed', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
+const stateOf = (a) =>
+  a.suspended
+    ? tag('Suspended', true)
+    : a.removed
+      ? tag('Removed', true)
+      : isUnclaimed(a)
+        ? tag('Unclaimed')
+        : a.bot && !a.hasToken && tag('No token');
 
 /** @param {Account & {shown: string}} a shown: its display name */
-const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), ways?.waysOf(a), a.devices ? count(a.devices, 'device') : !isUnclaimed(a) && 'no device', a.online && 'online',
-  a.fileBytes && `${size(a.fileBytes)} of files`, a.tokenHolder && `token given to ${a.tokenHolder}`].filter(Boolean).join(' · ');
+const describe = (a) =>
+  [
+    a.shown && `@${a.name}`,
+    roleOf(a),
+    ways?.waysOf(a),
+    a.devices ? count(a.devices, 'device') : !isUnclaimed(a) && 'no device',
+    a.online && 'online',
+    a.fileBytes && `${size(a.fileBytes)} of files`,
+    a.tokenHolder && `token given to ${a.tokenHolder}`,
+  ]
+    .filter(Boolean)
+    .join(' · ');
 
 /** @returns {Section} */
 export function accountsSection() {
@@ -46,19 +63,48 @@ export function accountsSection() {
       const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
       return { items: accounts.map((a) => ({ ...a, shown: personOf(a.name)?.displayName ?? '' })), next };
     },
-    words: (a) => [`${a.name} ${a.shown}`, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : '', a.bot ? 'bot' : '', isUnclaimed(a) ? 'unclaimed' : '',
-      ...ways?.wordsOf(a) ?? []],
+    words: (a) => [
+      `${a.name} ${a.shown}`,
+      roleOf(a),
+      a.suspended ? 'suspended' : '',
+      a.online ? 'online' : '',
+      a.bot ? 'bot' : '',
+      isUnclaimed(a) ? 'unclaimed' : '',
+      ...(ways?.wordsOf(a) ?? []),
+    ],
     summary(all) {
-      const [admins, guests, suspended] = [all.filter((a) => a.admin).length, all.filter((a) => a.guest).length, all.filter((a) => a.suspended).length];
+      const [admins, guests, suspended] = [
+        all.filter((a) => a.admin).length,
+        all.filter((a) => a.guest).length,
+        all.filter((a) => a.suspended).length,
+      ];
       const [bots, unclaimed] = [all.filter((a) => a.bot).length, all.filter(isUnclaimed).length];
-      return [count(all.length, 'account'), admins && count(admins, 'administrator'), guests && count(guests, 'guest'), bots && count(bots, 'bot'),
-        unclaimed && `${unclaimed} unclaimed`, suspended && `${suspended} suspended`, ways?.countWays(all)].filter(Boolean).join(' · ');
+      return [
+        count(all.length, 'account'),
+        admins && count(admins, 'administrator'),
+        guests && count(guests, 'guest'),
+        bots && count(bots, 'bot'),
+        unclaimed && `${unclaimed} unclaimed`,
+        suspended && `${suspended} suspended`,
+        ways?.countWays(all),
+      ]
+        .filter(Boolean)
+        .join(' · ');
     },
-    render: (a) => row(`account-${a.uid}`, () => showAccount(a.name, a.uid),
-      { before: avatarOf(a.name), title: authorOf(a.name, a.bot), text: describe(a), after: stateOf(a) || (a.uid === state.me.uid && tag('You')) }),
+    render: (a) =>
+      row(`account-${a.uid}`, () => showAccount(a.name, a.uid), {
+        before: avatarOf(a.name),
+        title: authorOf(a.name, a.bot),
+        text: describe(a),
+        after: stateOf(a) || (a.uid === state.me.uid && tag('You')),
+      }),
   });
   const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
-  const forDeleted = el('div.buttons', hasLevel8() && button('Offboard a deleted account', offboardDeleted), hasErasure() && button('Erase a deleted account', eraseDeleted));
+  const forDeleted = el(
+    'div.buttons',
+    hasLevel8() && button('Offboard a deleted account', offboardDeleted),
+    hasErasure() && button('Erase a deleted account', eraseDeleted),
+  );
   return { content: [knowsLevel7() && button('Create a bot', createBot), content, forDeleted], update };
 }
 
@@ -76,7 +122,8 @@ function showAccount(name, uid) {
 async function findAccount(name, uid) {
   try {
     const [found] = (await askNow({ listAccounts: { from: name } })).accounts.accounts;
-    if (found?.uid !== uid) throw new Refusal(found?.name.toLowerCase() === name.toLowerCase() ? 'E_RECREATED' : 'E_NO_SUCH_USER');
+    if (found?.uid !== uid)
+      throw new Refusal(found?.name.toLowerCase() === name.toLowerCase() ? 'E_RECREATED' : 'E_NO_SUCH_USER');
     return found;
   } catch (error) {
     if (needsUpgrade(error)) return null;
@@ -90,15 +137,34 @@ async function findAccount(name, uid) {
  */
 export async function manageAccount(name, uid) {
   const a = await findAccount(name, uid);
-  if (!a) return [el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'), renderActions(name, uid, null)];
+  if (!a)
+    return [
+      el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'),
+      renderActions(name, uid, null),
+    ];
   return [
     el('p.tags', a.bot && [tag('Bot'), ' '], tag(roleOf(a)), ' ', stateOf(a) || tag('Active')),
-    (await signingIn()).renderWays(a, () => offboard(name, uid), () => offerReset(name, uid)),
-    isUnclaimed(a) && [el('p.hint', `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`),
-      el('div.buttons', button('Create a personal invite', () => createLink(name, uid, true), '.primary'))],
-    a.hasToken && el('p.hint', a.tokenHolder ? `Its token was given to ${a.tokenHolder}.` : 'It is not known who got its token.'),
+    (await signingIn()).renderWays(
+      a,
+      () => offboard(name, uid),
+      () => offerReset(name, uid),
+    ),
+    isUnclaimed(a) && [
+      el(
+        'p.hint',
+        `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`,
+      ),
+      el(
+        'div.buttons',
+        button('Create a personal invite', () => createLink(name, uid, true), '.primary'),
+      ),
+    ],
+    a.hasToken &&
+      el('p.hint', a.tokenHolder ? `Its token was given to ${a.tokenHolder}.` : 'It is not known who got its token.'),
     a.bot && uid !== state.me.uid && el('div.buttons', (await directory()).renderTokenActions(a)),
-    uid === state.me.uid ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.') : renderActions(name, uid, a),
+    uid === state.me.uid
+      ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.')
+      : renderActions(name, uid, a),
     el('h3', 'Devices'),
     await listDevices(name, uid, () => showAccount(name, uid)),
   ];
@@ -128,10 +194,14 @@ async function confirmRestriction(name, kind, label, text, action) {
   confirm(`${label}?`, text, label, async () => {
     await action();
     if (!choice.querySelector('input')?.checked) return;
-    for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots) await runNow({ setBotToken: { name: bot } });
+    for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots)
+      await runNow({ setBotToken: { name: bot } });
   });
   const consequences = renderConsequences(b, kind);
-  if (consequences) $('dialog').querySelector('.buttons')?.before(consequences, b?.bots.length ? choice : '');
+  if (consequences)
+    $('dialog')
+      .querySelector('.buttons')
+      ?.before(consequences, b?.bots.length ? choice : '');
 }
 
 /** @param {string} name @param {number} uid @param {Account | null} a null: its state is not known, so all is offered */
@@ -141,42 +211,97 @@ function renderActions(name, uid, a) {
   /** @param {string} label @param {string} text @param {() => unknown} action @param {import('../../lib/dom.js').Classes} [style] */
   const offer = (label, text, action, style) => button(label, () => confirm(`${label}?`, text, label, action, style));
   /** @param {string} label @param {string} text @param {() => unknown} action */
-  const restrict = (label, text, action) => button(label, () => confirmRestriction(name, label === 'Suspend' ? 'suspend' : 'demote', label, text, action));
-  const promote = () => grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
-  return el('div.buttons',
-    !a?.admin && offer('Make administrator', `${name} can invite, suspend, change the settings, and reset any password.`, promote, '.primary'),
-    (!a || a.admin) && restrict('Make member', `${name} is no administrator any more. The invites and reset links that they made end.`, give({ setRole: { name } }, 'is a member')),
-    a?.guest && offer('Make member', `${name} sees all public rooms and all people, and can create rooms.`, () => grant(name, 'Make member', give({ setRole: { name } }, 'is a member')), '.primary'),
-    a && !a.guest && knowsLevel7() && restrict('Make guest', `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
-      give({ setRole: { name, guest: true } }, 'is a guest')),
-    !a?.suspended && restrict('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
-    (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
+  const restrict = (label, text, action) =>
+    button(label, () => confirmRestriction(name, label === 'Suspend' ? 'suspend' : 'demote', label, text, action));
+  const promote = () =>
+    grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
+  return el(
+    'div.buttons',
+    !a?.admin &&
+      offer(
+        'Make administrator',
+        `${name} can invite, suspend, change the settings, and reset any password.`,
+        promote,
+        '.primary',
+      ),
+    (!a || a.admin) &&
+      restrict(
+        'Make member',
+        `${name} is no administrator any more. The invites and reset links that they made end.`,
+        give({ setRole: { name } }, 'is a member'),
+      ),
+    a?.guest &&
+      offer(
+        'Make member',
+        `${name} sees all public rooms and all people, and can create rooms.`,
+        () => grant(name, 'Make member', give({ setRole: { name } }, 'is a member')),
+        '.primary',
+      ),
+    a &&
+      !a.guest &&
+      knowsLevel7() &&
+      restrict(
+        'Make guest',
+        `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
+        give({ setRole: { name, guest: true } }, 'is a guest'),
+      ),
+    !a?.suspended &&
+      restrict(
+        'Suspend',
+        `${name} is signed out, and cannot sign in. Their messages stay.`,
+        give({ suspend: { name } }, 'is suspended'),
+      ),
+    (!a || a.suspended) &&
+      offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
     hasLevel8() && button('Offboard', () => offboard(name, uid)),
-    !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && !a?.linked && button('Reset password', () => offerReset(name, uid)),
-    hasErasure() && button('Erase account', () => eraseAccount(name, uid)));
+    !state.hello.policy.openAuth &&
+      !a?.bot &&
+      !a?.unclaimed &&
+      !a?.linked &&
+      button('Reset password', () => offerReset(name, uid)),
+    hasErasure() && button('Erase account', () => eraseAccount(name, uid)),
+  );
 }
 
 /** createLink makes a reset link, or with isInvite a personal invite. @param {string} name @param {number} uid */
 async function createLink(name, uid, isInvite = false) {
   const isShown = thisDialog();
   const { code, hash } = await drawCode();
-  await change(name, uid, { createReset: { name, hash, lifeNs: nanoseconds(isInvite ? INVITE_DAYS * 24 : RESET_HOURS) } }).catch((error) => {
-    const text = (error.code === 'E_SUSPENDED' && 'is suspended. Resume the account first') || (error.code === 'E_BAD_RESET' && isInvite && 'has chosen a password meanwhile');
+  await change(name, uid, {
+    createReset: { name, hash, lifeNs: nanoseconds(isInvite ? INVITE_DAYS * 24 : RESET_HOURS) },
+  }).catch((error) => {
+    const text =
+      (error.code === 'E_SUSPENDED' && 'is suspended. Resume the account first') ||
+      (error.code === 'E_BAD_RESET' && isInvite && 'has chosen a password meanwhile');
     throw text ? new Error(`${name} ${text}.`) : error;
   });
   if (!isShown()) return; // the user has gone on, and nobody has the code
   const link = `${state.url}/reset#${name}.${code}`;
   const hint = `Pass it on to ${name} in private: whoever has it can take the account. It is not shown again.`;
-  if (isInvite) showLink(`Personal invite for ${name}`, `${link}/welcome`, `${hint} It works once, for ${INVITE_DAYS} days.`);
+  if (isInvite)
+    showLink(`Personal invite for ${name}`, `${link}/welcome`, `${hint} It works once, for ${INVITE_DAYS} days.`);
   else showLink(`Reset the password of ${name}`, link, hint);
 }
 
 /** @param {string} name @param {number} uid */
 function offerReset(name, uid) {
-  const setPassword = () => formDialog(`New password for ${name}`, newPasswordField('newPassword', 'All their devices are signed out, and the invites and reset links that they made end.'), 'Set password',
-    (passwords) => change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)));
-  const text = `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out, and their invites end. `
-    + `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
-  dialog(`Reset the password of ${name}`, form(el('p', text), 'Create a reset link', () => createLink(name, uid)),
-    el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'));
+  const setPassword = () =>
+    formDialog(
+      `New password for ${name}`,
+      newPasswordField(
+        'newPassword',
+        'All their devices are signed out, and the invites and reset links that they made end.',
+      ),
+      'Set password',
+      (passwords) =>
+        change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)),
+    );
+  const text =
+    `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out, and their invites end. ` +
+    `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
+  dialog(
+    `Reset the password of ${name}`,
+    form(el('p', text), 'Create a reset link', () => createLink(name, uid)),
+    el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'),
+  );
 }

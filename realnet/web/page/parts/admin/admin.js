@@ -66,15 +66,26 @@ export async function showSection(name, signal) {
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
   // the section has the number too
-  erasing().then(({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge), () => {});
+  erasing().then(
+    ({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge),
+    () => {},
+  );
   sheet.ariaLabel = chosen.title;
   fill(sheet, el('h2.unseen', chosen.title), problem, body).scrollTop = 0;
 
   while (!signal.aborted) {
-    const woken = new Promise((resolve) => { wake = () => resolve(null); });
-    const error = document.hidden && !body.ariaBusy ? null : await update().then(() => null, (/** @type {Error} */ thrown) => thrown);
+    const woken = new Promise((resolve) => {
+      wake = () => resolve(null);
+    });
+    const error =
+      document.hidden && !body.ariaBusy
+        ? null
+        : await update().then(
+            () => null,
+            (/** @type {Error} */ thrown) => thrown,
+          );
     const code = error instanceof Refusal && error.code;
-    const text = code === 'E_OFFLINE' ? 'Waiting for the connection…' : error?.message ?? '';
+    const text = code === 'E_OFFLINE' ? 'Waiting for the connection…' : (error?.message ?? '');
     if (problem.textContent !== text) fill(problem, text);
     body.hidden = code === 'E_NOT_ADMIN';
     body.ariaBusy = null;
@@ -82,12 +93,15 @@ export async function showSection(name, signal) {
   }
 }
 
-sheet.addEventListener('focusin', (event) => { focusedID = /** @type {Element} */ (event.target).id; });
+sheet.addEventListener('focusin', (event) => {
+  focusedID = /** @type {Element} */ (event.target).id;
+});
 
 // All changes are made in dialogs. The row that has opened one may have been drawn anew or removed meanwhile.
 theDialog().addEventListener('close', () => {
   wake();
-  if (sheet.isConnected && !theDialog().open && !$('app').contains(document.activeElement)) (document.getElementById(focusedID) ?? sheet).focus();
+  if (sheet.isConnected && !theDialog().open && !$('app').contains(document.activeElement))
+    (document.getElementById(focusedID) ?? sheet).focus();
 });
 document.addEventListener('visibilitychange', () => wake());
 on('online', () => wake());

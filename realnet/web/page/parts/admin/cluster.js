@@ -61,7 +61,12 @@ import { duration, showRows, tag } from './elements.js';
 /** @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact about one server, certificate or the like; bad is a word for what is wrong */
 
 /** @type {Record<string, string | undefined>} */
-const HEALTH = { ok: 'All is well', degraded: 'It works, but needs attention', 'no majority': 'No majority: nothing can be sent', full: 'No disk space: nothing can be sent' };
+const HEALTH = {
+  ok: 'All is well',
+  degraded: 'It works, but needs attention',
+  'no majority': 'No majority: nothing can be sent',
+  full: 'No disk space: nothing can be sent',
+};
 
 /** @returns {Section} */
 export function clusterSection() {
@@ -72,16 +77,21 @@ export function clusterSection() {
   const filesGroup = el('div.group', el('h3', 'Files'), files);
   const pushes = el('ul.entries');
   const pushesGroup = el('div.group', el('h3', 'Push notifications'), pushes);
-  const details = el('div.parts', { hidden: true },
+  const details = el(
+    'div.parts',
+    { hidden: true },
     el('div.group', el('h3', 'Servers'), el('table', el('thead', el('tr', columns)), servers)),
     filesGroup,
     pushesGroup,
     el('div.group', el('h3', 'Backups'), backups),
-    el('div.group', el('h3', 'Certificates'), certificates));
+    el('div.group', el('h3', 'Certificates'), certificates),
+  );
 
   async function update() {
     /** @type {Cluster | Received.Reply} */
-    const view = await request('GET', '/api/cluster').catch((/** @type {Error} */ error) => ({ problems: [error.message] }));
+    const view = await request('GET', '/api/cluster').catch((/** @type {Error} */ error) => ({
+      problems: [error.message],
+    }));
     if ('code' in view) throw new Refusal(view.code, view);
     const { members = [] } = view;
     details.hidden = members.length === 0;
@@ -99,28 +109,51 @@ export function clusterSection() {
 
 /** @param {Cluster} view */
 function describeHealth({ health = '', up, size, leader, problems, older, members, feature_level: level = LEVEL }) {
-  const waiting = older?.length ? `${older.join(', ')}: an older version, or not heard yet`
-    : level < LEVEL && `Feature level ${level} is in force. Newer features wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
+  const waiting = older?.length
+    ? `${older.join(', ')}: an older version, or not heard yet`
+    : level < LEVEL &&
+      `Feature level ${level} is in force. Newer features wait for \`parleyd upgrade --data DIR\` on one of the servers.`;
   const isFull = health === 'degraded' && members?.some((m) => m.id === leader && ['short', 'full'].includes(m.space));
-  return { health: isFull ? 'full' : health, text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`, lines: [...problems, waiting] };
+  return {
+    health: isFull ? 'full' : health,
+    text: size && `${up} of ${count(size, 'server')} up. ${leader ? `${leader} leads.` : ''}`,
+    lines: [...problems, waiting],
+  };
 }
 
 /** @param {ReturnType<typeof describeHealth>} summary */
 function renderHealth({ health, text, lines }) {
-  return el(health === 'ok' ? 'div.health' : 'div.health.bad', el('b', HEALTH[health] ?? 'No answer'), text && el('p', text),
-    el('ul', lines.map((line) => line && el('li', withCode(line)))));
+  return el(
+    health === 'ok' ? 'div.health' : 'div.health.bad',
+    el('b', HEALTH[health] ?? 'No answer'),
+    text && el('p', text),
+    el(
+      'ul',
+      lines.map((line) => line && el('li', withCode(line))),
+    ),
+  );
 }
 
 /** @param {Server} m */
 function describeServer(m) {
   const { id, address, state, role } = m;
-  return { id, address, state, role, cells: state === 'down' ? ['–', '–', '–'] : [m.applied.toLocaleString(), m.behind.toLocaleString(), freeSpace(m)] };
+  return {
+    id,
+    address,
+    state,
+    role,
+    cells: state === 'down' ? ['–', '–', '–'] : [m.applied.toLocaleString(), m.behind.toLocaleString(), freeSpace(m)],
+  };
 }
 
 /** @param {ReturnType<typeof describeServer>} server */
 function renderServer({ id, address, state, role, cells }) {
-  return el('tr', el('th', { scope: 'row' }, id, el('small', address)),
-    el(state === 'down' ? 'td.down' : 'td', state, role !== 'voter' && el('small', role)), cells.map((text) => el('td', text)));
+  return el(
+    'tr',
+    el('th', { scope: 'row' }, id, el('small', address)),
+    el(state === 'down' ? 'td.down' : 'td', state, role !== 'voter' && el('small', role)),
+    cells.map((text) => el('td', text)),
+  );
 }
 
 /** @param {Server} server */
@@ -132,51 +165,98 @@ function freeSpace({ space, free_bytes: bytes }) {
 
 /** @param {WebPush} push @returns {Fact[]} */
 function describeWebPush({ server, off, unconfirmed, subscriptions, waiting, services }) {
-  if (off) return [{ title: 'They are turned off', lines: ['Only open pages notify. An operator turns them on with `parleyd set push on --data DIR`.'] }];
-  const restored = 'The cluster was restored from a backup. If it replaces the old one, an operator runs `parleyd confirm-restore --data DIR`.';
-  return [{
-    title: subscriptions ? `${count(subscriptions, 'device')} subscribed` : 'No device has subscribed',
-    lines: [unconfirmed && restored, waiting > 0 && `${count(waiting, 'unread message')} to be pushed.`],
-    bad: unconfirmed && 'Held back',
-  }, ...(services ?? []).map(({ name, subscriptions: devices, accepted, gone, failed, failing_for_ms: failingMs = 0, failure }) => ({
-    title: name,
-    lines: [`${count(devices, 'device')}. Since ${server} started: ${accepted.toLocaleString()} accepted, ${failed.toLocaleString()} failed, ${count(gone, 'subscription')} ended.`,
-      failure && `${failingMs > 0 ? `Failing for ${duration(failingMs)}` : 'The last failure'}: ${failure}`],
-    bad: failingMs > 0 && 'Failing',
-  }))];
+  if (off)
+    return [
+      {
+        title: 'They are turned off',
+        lines: ['Only open pages notify. An operator turns them on with `parleyd set push on --data DIR`.'],
+      },
+    ];
+  const restored =
+    'The cluster was restored from a backup. If it replaces the old one, an operator runs `parleyd confirm-restore --data DIR`.';
+  return [
+    {
+      title: subscriptions ? `${count(subscriptions, 'device')} subscribed` : 'No device has subscribed',
+      lines: [unconfirmed && restored, waiting > 0 && `${count(waiting, 'unread message')} to be pushed.`],
+      bad: unconfirmed && 'Held back',
+    },
+    ...(services ?? []).map(
+      ({ name, subscriptions: devices, accepted, gone, failed, failing_for_ms: failingMs = 0, failure }) => ({
+        title: name,
+        lines: [
+          `${count(devices, 'device')}. Since ${server} started: ${accepted.toLocaleString()} accepted, ${failed.toLocaleString()} failed, ${count(gone, 'subscription')} ended.`,
+          failure && `${failingMs > 0 ? `Failing for ${duration(failingMs)}` : 'The last failure'}: ${failure}`,
+        ],
+        bad: failingMs > 0 && 'Failing',
+      }),
+    ),
+  ];
 }
 
 /** @param {Server[]} members @returns {Fact[]} */
 function describeBackups(members) {
   if (!members.some((m) => m.backups || m.leftover_backups)) {
-    const title = members.some((m) => m.state === 'down') ? 'No server that is up makes backups' : 'No server makes backups';
+    const title = members.some((m) => m.state === 'down')
+      ? 'No server that is up makes backups'
+      : 'No server makes backups';
     return [{ title, lines: ['Turn them on under Settings, with “Time between backups”.'] }];
   }
   return members.map(({ id, state, backups: b, leftover_backups: leftovers = [] }) => {
-    if (!b) return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It makes no backups.', ...leftovers] };
+    if (!b)
+      return {
+        title: id,
+        lines: [state === 'down' ? 'Not known while it is down.' : 'It makes no backups.', ...leftovers],
+      };
     const last = b.age_ms < 0 ? 'There is no good backup yet.' : `The last good one is ${duration(b.age_ms)} old.`;
     const bad = b.error ? 'Failing' : b.age_ms > 2 * b.every_ms && 'Overdue';
-    return { title: id, lines: [`${last} One is due every ${duration(b.every_ms).replace(/^1 /, '')}.`, b.error, ...b.notes ?? [], ...leftovers], bad };
+    return {
+      title: id,
+      lines: [
+        `${last} One is due every ${duration(b.every_ms).replace(/^1 /, '')}.`,
+        b.error,
+        ...(b.notes ?? []),
+        ...leftovers,
+      ],
+      bad,
+    };
   });
 }
 
 /** @param {Cluster} view @returns {Fact[]} */
 function describeCertificates({ certificates = [], domain }) {
-  const records = (domain?.records ?? []).filter((r) => r.state === 'missing' || r.state === 'wrong').map(describeRecord);
+  const records = (domain?.records ?? [])
+    .filter((r) => r.state === 'missing' || r.state === 'wrong')
+    .map(describeRecord);
   if (certificates.length > 0 || domain) return [...certificates.map(describeCertificate), ...records];
-  const lines = ['Behind a proxy, or on one machine, they need none. With `parleyd domain set NAME --data DIR` they get and renew their own.'];
+  const lines = [
+    'Behind a proxy, or on one machine, they need none. With `parleyd domain set NAME --data DIR` they get and renew their own.',
+  ];
   return [{ title: 'The servers name no certificate', lines }];
 }
 
 /** @param {Certificate} certificate @returns {Fact} */
-function describeCertificate({ name, servers, not_after_ms: end, renew_at_ms: renewal, ordering, error, retry_in_ms: retryMs }) {
+function describeCertificate({
+  name,
+  servers,
+  not_after_ms: end,
+  renew_at_ms: renewal,
+  ordering,
+  error,
+  retry_in_ms: retryMs,
+}) {
   const ended = Boolean(end) && Number(end) < Date.now();
   const life = end ? `${ended ? 'Ended on' : 'Valid until'} ${dateAndTime(end)}.` : 'There is none yet.';
-  const plan = renewal ? `The cluster renews it from ${dateAndTime(renewal)} on.` : 'It comes from a file, which the cluster does not renew.';
+  const plan = renewal
+    ? `The cluster renews it from ${dateAndTime(renewal)} on.`
+    : 'It comes from a file, which the cluster does not renew.';
   const failure = error && `The last order failed: ${error}${retryMs ? ` · next attempt in ${duration(retryMs)}` : ''}`;
   return {
     title: name,
-    lines: [`${life} ${ordering ? 'It is being ordered.' : end ? plan : ''}`, Boolean(servers?.length) && `For ${servers?.join(', ')}.`, failure],
+    lines: [
+      `${life} ${ordering ? 'It is being ordered.' : end ? plan : ''}`,
+      Boolean(servers?.length) && `For ${servers?.join(', ')}.`,
+      failure,
+    ],
     bad: (ended && 'Expired') || (error && 'Failing'),
   };
 }
@@ -184,7 +264,11 @@ function describeCertificate({ name, servers, not_after_ms: end, renew_at_ms: re
 /** @param {DNSRecord} record @returns {Fact} */
 function describeRecord({ name, type, value, state }) {
   const missing = state === 'missing';
-  return { title: `DNS record of ${name}`, lines: [`${missing ? 'Create' : 'Delete'} the ${type} record that points at ${value}.`], bad: missing ? 'Missing' : 'Wrong' };
+  return {
+    title: `DNS record of ${name}`,
+    lines: [`${missing ? 'Create' : 'Delete'} the ${type} record that points at ${value}.`],
+    bad: missing ? 'Missing' : 'Wrong',
+  };
 }
 
 /** withCode sets what stands between backticks as code. @param {string} text */
@@ -192,5 +276,13 @@ const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? el('code', 
 
 /** @param {Fact} fact */
 function renderFact({ title, lines, bad }) {
-  return el('li', el('span.words', el('b', title), lines.map((line) => line && el('small', withCode(line)))), bad && tag(bad, true));
+  return el(
+    'li',
+    el(
+      'span.words',
+      el('b', title),
+      lines.map((line) => line && el('small', withCode(line))),
+    ),
+    bad && tag(bad, true),
+  );
 }

@@ -28,20 +28,32 @@ export async function listDevices(name, uid, showAgain) {
   const whose = isOwn ? {} : { name };
   const { devices } = (await askNow({ listDevices: whose })).devices;
   /** @param {import('../../lib/dom.js').Child} what @param {Sent.EndDevices} which */
-  const end = (what, which) => () => confirm('Sign out?', ['This signs out ', what, '. Whoever can sign in to the account can come back.'], 'Sign out', async () => {
-    const isShown = thisDialog();
-    if (!isOwn) await checkSame(name, uid);
-    await runNow({ endDevices: { ...whose, ...which } });
-    if (isShown()) showAgain();
-  });
-  const rows = devices.sort((a, b) => Number(b.current) - Number(a.current) || b.since - a.since).map((d) => {
-    const label = () => el('bdi', d.label || 'A device without a name');
-    return el('li', el('div.stack', label(), el('small', lastUse(d)), el('small', `Signed in ${dateAndTime(d.since)}`)),
-      !d.current && button(['Sign out', el('span.unseen', ' ', label())], end(label(), { device: d.id ?? '' })));
-  });
+  const end = (what, which) => () =>
+    confirm(
+      'Sign out?',
+      ['This signs out ', what, '. Whoever can sign in to the account can come back.'],
+      'Sign out',
+      async () => {
+        const isShown = thisDialog();
+        if (!isOwn) await checkSame(name, uid);
+        await runNow({ endDevices: { ...whose, ...which } });
+        if (isShown()) showAgain();
+      },
+    );
+  const rows = devices
+    .sort((a, b) => Number(b.current) - Number(a.current) || b.since - a.since)
+    .map((d) => {
+      const label = () => el('bdi', d.label || 'A device without a name');
+      return el(
+        'li',
+        el('div.stack', label(), el('small', lastUse(d)), el('small', `Signed in ${dateAndTime(d.since)}`)),
+        !d.current && button(['Sign out', el('span.unseen', ' ', label())], end(label(), { device: d.id ?? '' })),
+      );
+    });
   const all = isOwn ? 'all other devices' : 'all devices';
   return [
     rows.length ? el('ul.rows.devices', rows) : el('p.hint', `${name} is signed in nowhere.`),
-    devices.filter((d) => !d.current).length > 1 && el('div.buttons', button(`Sign out ${all}`, end(isOwn ? all : `${all} of ${name}`, { all: true }))),
+    devices.filter((d) => !d.current).length > 1 &&
+      el('div.buttons', button(`Sign out ${all}`, end(isOwn ? all : `${all} of ${name}`, { all: true }))),
   ];
 }

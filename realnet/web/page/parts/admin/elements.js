@@ -2,7 +2,18 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64 } from '../../lib/bytes.js';
-import { button, dialog, el, field, fill, inputOf, reconcile, showError, textFields, theDialog } from '../../lib/dom.js';
+import {
+  button,
+  dialog,
+  el,
+  field,
+  fill,
+  inputOf,
+  reconcile,
+  showError,
+  textFields,
+  theDialog,
+} from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 
 const STEP = 100; // rows that a list shows at first, and adds for More
@@ -15,7 +26,13 @@ export const tag = (text, bad) => el(bad ? 'span.tag.bad' : 'span.tag', text);
  * @param {string} id @param {() => unknown} open @param {{before?: Child, title: Child, text: Child, after?: Child}} parts
  */
 export function row(id, open, { before, title, text, after }) {
-  return el('li', Object.assign(button([before, el('span.words', el('b', title), ' ', el('small', text)), ' ', after], open, '.row'), { id }));
+  return el(
+    'li',
+    Object.assign(
+      button([before, el('span.words', el('b', title), ' ', el('small', text)), ' ', after], open, '.row'),
+      { id },
+    ),
+  );
 }
 
 /** showRows draws only those rows anew whose items have changed. @template T @param {Element} list @param {T[]} items @param {(item: T) => Element} render */
@@ -87,7 +104,10 @@ export function searchList({ label, page, words, summary, render, order }) {
     pages = [];
     return show(wanted);
   }
-  return { content: [field(label, 'find', { type: 'search', required: false, maxLength: 64, oninput }), status, list, more], update };
+  return {
+    content: [field(label, 'find', { type: 'search', required: false, maxLength: 64, oninput }), status, list, more],
+    update,
+  };
 }
 
 /** duration is rounded, and has one unit. @param {number} ms */
@@ -109,9 +129,21 @@ export const nanoseconds = (hours) => `${BigInt(hours * 3600) * 1_000_000_000n}`
 
 /** @param {string} title @param {string} link @param {string} hint */
 export function showLink(title, link, hint) {
-  const copy = button('Copy', () => navigator.clipboard.writeText(link).then(() => fill(copy, 'Copied'), () => {
-    textFields(theDialog())[0].select();
-    throw new Error('The browser does not let the page copy it. Copy it from the field.');
-  }), '.primary');
-  dialog(title, field('Link', 'link', { value: link, readOnly: true, onfocus: (event) => inputOf(event).select() }, hint), el('div.buttons', copy));
+  const copy = button(
+    'Copy',
+    () =>
+      navigator.clipboard.writeText(link).then(
+        () => fill(copy, 'Copied'),
+        () => {
+          textFields(theDialog())[0].select();
+          throw new Error('The browser does not let the page copy it. Copy it from the field.');
+        },
+      ),
+    '.primary',
+  );
+  dialog(
+    title,
+    field('Link', 'link', { value: link, readOnly: true, onfocus: (event) => inputOf(event).select() }, hint),
+    el('div.buttons', copy),
+  );
 }

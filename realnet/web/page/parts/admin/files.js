@@ -36,13 +36,22 @@ export function describeFiles(files, members) {
   const { stored, lost, given_up: givenUp = 0, bucket, change_waits: waits } = files;
   /** @type {(Fact | false | 0 | '' | undefined)[]} */
   const facts = [
-    { title: stored ? `${amount(stored, files.stored_bytes)} stored` : 'No files are stored', lines: [!bucket && 'Every server keeps a copy of each on its disk.'] },
+    {
+      title: stored ? `${amount(stored, files.stored_bytes)} stored` : 'No files are stored',
+      lines: [!bucket && 'Every server keeps a copy of each on its disk.'],
+    },
     lost && {
       title: `${count(lost, 'file')} lost${givenUp ? `, ${givenUp} given up by an operator` : ''}`,
-      lines: ['No server has a copy. `parleyd files` lists them, and `parleyd files import BACKUP` brings copies back from a backup.'],
+      lines: [
+        'No server has a copy. `parleyd files` lists them, and `parleyd files import BACKUP` brings copies back from a backup.',
+      ],
       bad: lost > givenUp ? 'Lost' : '',
     },
-    waits && { title: 'A change of members waits', lines: [waits, 'If no copy of a file is left, `parleyd files lost ID` lets the change go on.'], bad: 'Waiting' },
+    waits && {
+      title: 'A change of members waits',
+      lines: [waits, 'If no copy of a file is left, `parleyd files lost ID` lets the change go on.'],
+      bad: 'Waiting',
+    },
     bucket && describeBucket(files, members),
   ];
   return [...facts.flatMap((fact) => fact || []), ...members.map(describeCopies)];
@@ -51,13 +60,19 @@ export function describeFiles(files, members) {
 /** @param {Files} files @param {Server[]} members @returns {Fact} */
 function describeBucket({ bucket, in_bucket: n, in_bucket_bytes: bytes, bucket_read_only: readOnly }, members) {
   const errors = members.flatMap(({ id, files }) => (files?.bucket_error ? `${id}: ${files.bucket_error}` : []));
-  const restored = 'This cluster was restored, so it only reads the bucket. If it replaces the old cluster, confirm that with `parleyd files bucket URL`.';
-  return { title: 'Bucket', lines: [`\`${bucket}\` has ${amount(n, bytes)}.`, readOnly && restored, ...errors], bad: errors.length ? 'Failing' : readOnly && 'Read only' };
+  const restored =
+    'This cluster was restored, so it only reads the bucket. If it replaces the old cluster, confirm that with `parleyd files bucket URL`.';
+  return {
+    title: 'Bucket',
+    lines: [`\`${bucket}\` has ${amount(n, bytes)}.`, readOnly && restored, ...errors],
+    bad: errors.length ? 'Failing' : readOnly && 'Read only',
+  };
 }
 
 /** @param {Server} server @returns {Fact} */
 function describeCopies({ id, state, files }) {
-  if (!files) return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It says nothing about files.'] };
+  if (!files)
+    return { title: id, lines: [state === 'down' ? 'Not known while it is down.' : 'It says nothing about files.'] };
   if (files.scanning) return { title: id, lines: ['It is still listing the files on its disk.'] };
   const { held, lacking, damaged, no_room: noRoom } = files;
   return {

@@ -22,9 +22,16 @@ export function hooksSection() {
       return { items: reply.hooks.hooks };
     },
     words: (hook) => [`${hook.name} ${hook.roomName} ${hook.maker}`, isStopped(hook) ? 'stopped' : ''],
-    summary: (all) => count(all.length, 'webhook') + (all.some(isStopped) ? ` · ${all.filter(isStopped).length} stopped` : ''),
+    summary: (all) =>
+      count(all.length, 'webhook') + (all.some(isStopped) ? ` · ${all.filter(isStopped).length} stopped` : ''),
     order: (a, b) => a.roomName.localeCompare(b.roomName),
     render: (hook) => render(hook),
   });
-  return { content: [el('p.hint', 'A room’s owner makes a webhook under Details of the room. Bots are under Accounts.'), content], update };
+  return {
+    content: [
+      el('p.hint', 'A room’s owner makes a webhook under Details of the room. Bots are under Accounts.'),
+      content,
+    ],
+    update,
+  };
 }

@@ -20,10 +20,15 @@ function describe({ hash, by, uses, admins, guests, leftNs }) {
 
 /** @param {ReturnType<typeof describe>} invite */
 function renderInvite({ hash, id, title, text }) {
-  const revoke = () => confirm(`Revoke the invite ${id}?`, 'Its link stops working. Accounts that were made with it stay.', 'Revoke',
-    () => runNow({ revokeInvite: { hash } }).then(() => toast('The invite is revoked.')));
-  return el('li', el('span.words', el('b', title), ' ', el('small', text)),
-    Object.assign(button('Revoke', revoke), { id: `invite-${hash}`, ariaLabel: `Revoke ${id}` }));
+  const revoke = () =>
+    confirm(`Revoke the invite ${id}?`, 'Its link stops working. Accounts that were made with it stay.', 'Revoke', () =>
+      runNow({ revokeInvite: { hash } }).then(() => toast('The invite is revoked.')),
+    );
+  return el(
+    'li',
+    el('span.words', el('b', title), ' ', el('small', text)),
+    Object.assign(button('Revoke', revoke), { id: `invite-${hash}`, ariaLabel: `Revoke ${id}` }),
+  );
 }
 
 /** @returns {Section} */
@@ -42,21 +47,36 @@ export function showInvite() {
   const fields = [
     field('For how many people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' }),
     field('For how many days', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
-    el('fieldset', el('legend', 'They become'), checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
-      knowsLevel7() && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }), checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
-      knowsLevel7() && el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.')),
+    el(
+      'fieldset',
+      el('legend', 'They become'),
+      checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
+      knowsLevel7() && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
+      checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
+      knowsLevel7() && el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.'),
+    ),
   ];
-  dialog('Invite people', form(fields, 'Create a link', async ({ uses, days, role }) => {
-    const isShown = thisDialog();
-    const { code, hash } = await drawCode();
-    // a server of version 0.2 does not know the field guest
-    const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' };
-    await runNow({ createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights } }).catch((error) => {
-      throw error.code === 'E_REGISTRATION_CLOSED' ? new Error(`${error.message} Change that under Administration, Settings.`) : error;
-    });
-    if (!isShown()) return; // the user has gone on, and nobody has the code
-    showLink('Invite people', `${state.url}/join#${code}`,
-      `Pass it on in private; it is not shown again. It works in a browser and with parley join. Under Invites it is ${idOf(hash)}.`
-      + (role === 'guest' ? ' Once a guest has signed up, add them to rooms.' : ''));
-  }));
+  dialog(
+    'Invite people',
+    form(fields, 'Create a link', async ({ uses, days, role }) => {
+      const isShown = thisDialog();
+      const { code, hash } = await drawCode();
+      // a server of version 0.2 does not know the field guest
+      const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' };
+      await runNow({
+        createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights },
+      }).catch((error) => {
+        throw error.code === 'E_REGISTRATION_CLOSED'
+          ? new Error(`${error.message} Change that under Administration, Settings.`)
+          : error;
+      });
+      if (!isShown()) return; // the user has gone on, and nobody has the code
+      showLink(
+        'Invite people',
+        `${state.url}/join#${code}`,
+        `Pass it on in private; it is not shown again. It works in a browser and with parley join. Under Invites it is ${idOf(hash)}.` +
+          (role === 'guest' ? ' Once a guest has signed up, add them to rooms.' : ''),
+      );
+    }),
+  );
 }

@@ -1,7 +1,19 @@
 // A departure: one dialog shows what somebody leaves behind, and one command hands it over or ends it.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { $, button, checkbox, closeDialog, dialog, el, field, form, offerCancel, thisDialog, toast } from '../../lib/dom.js';
+import {
+  $,
+  button,
+  checkbox,
+  closeDialog,
+  dialog,
+  el,
+  field,
+  form,
+  offerCancel,
+  thisDialog,
+  toast,
+} from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -12,24 +24,52 @@ import { grant } from '../../chat/namesake.js';
 import { askAbout, directory, everybody, headingOf, labelOf } from '../../chat/people.js';
 import { askForDeleted } from './erasure.js';
 
-addRefusals({ E_BAD_HANDOVER: 'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.' });
+addRefusals({
+  E_BAD_HANDOVER:
+    'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.',
+});
 
 /** part is left out if it has no items. @param {string} title @param {Child[]} items @param {string} text @param {Child} [choice] */
-const part = (title, items, text, choice) => items.length > 0
-  && el('section.belongings', el('h3', title), el('ul', items.map((item) => el('li', item))), el('p.hint', text), choice);
+const part = (title, items, text, choice) =>
+  items.length > 0 &&
+  el(
+    'section.belongings',
+    el('h3', title),
+    el(
+      'ul',
+      items.map((item) => el('li', item)),
+    ),
+    el('p.hint', text),
+    choice,
+  );
 
 /** @param {Received.RoomOverview} r @param {string} none what stands for no other owner */
-const renderRoom = (r, none) => [headingOf(r), el('small', r.private && ' · private', ` · ${r.owners.length ? `owned by ${r.owners.join(', ')}` : none}`)];
+const renderRoom = (r, none) => [
+  headingOf(r),
+  el('small', r.private && ' · private', ` · ${r.owners.length ? `owned by ${r.owners.join(', ')}` : none}`),
+];
 
 /** @param {Received.Hook} hook */
 const renderHook = (hook) => [hook.name, el('small', ' in ', headingOf({ name: hook.roomName }))];
 
 /** @param {number} uid of who leaves */
 function handoverField(uid) {
-  const node = field('Hand over to', 'to', { value: state.me.name, maxLength: 33, required: false }, 'The account name of somebody who stays.');
+  const node = field(
+    'Hand over to',
+    'to',
+    { value: state.me.name, maxLength: 33, required: false },
+    'The account name of somebody who stays.',
+  );
   const able = everybody().filter((p) => p.uid !== uid && !p.guest && !p.bot && !p.suspended);
   node.children[0].setAttribute('list', 'handover');
-  return [node, el('datalist', { id: 'handover' }, able.map((p) => el('option', { value: p.name }, p.displayName)))];
+  return [
+    node,
+    el(
+      'datalist',
+      { id: 'handover' },
+      able.map((p) => el('option', { value: p.name }, p.displayName)),
+    ),
+  ];
 }
 
 /** renderBotHooks asks for the webhooks of the bots whose tokens somebody got, or may have got. @param {Received.Belongings} b */
@@ -47,25 +87,53 @@ async function renderBotHooks(b) {
     }
     items.push(...bot.hooks.map((hook) => [renderHook(hook), el('small', ` · of ${name}`)]));
   }
-  return part('Webhooks of bots', items, `The bots keep them, and ${b.name} may know their URLs. Under Webhooks, take each over and replace its URL, or revoke it.`);
+  return part(
+    'Webhooks of bots',
+    items,
+    `The bots keep them, and ${b.name} may know their URLs. Under Webhooks, take each over and replace its URL, or revoke it.`,
+  );
 }
 
 /** @param {Received.Belongings} b @param {Child} botHooks */
 function renderPlan(b, botHooks) {
-  const links = [...b.invites.map((v) => `An invite with ${count(v.uses, 'use')} left`), b.resetLinks && count(b.resetLinks, 'reset link')].filter(Boolean);
+  const links = [
+    ...b.invites.map((v) => `An invite with ${count(v.uses, 'use')} left`),
+    b.resetLinks && count(b.resetLinks, 'reset link'),
+  ].filter(Boolean);
   return [
-    el('p', b.deleted ? `${b.name} is deleted. ${b.hooks.length + b.bots.length > 0 ? 'This still works:' : 'No webhook or token is known to be theirs.'}`
-      : `${labelOf(b.name)} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`),
+    el(
+      'p',
+      b.deleted
+        ? `${b.name} is deleted. ${b.hooks.length + b.bots.length > 0 ? 'This still works:' : 'No webhook or token is known to be theirs.'}`
+        : `${labelOf(b.name)} ${b.suspended ? 'stays' : 'will be'} suspended${b.admin ? ', and loses the role of administrator' : ''}. Their messages stay.`,
+    ),
     b.rooms.length + b.hooks.length > 0 && handoverField(b.uid),
-    part('Rooms', b.rooms.map((r) => renderRoom(r, 'no other owner')),
+    part(
+      'Rooms',
+      b.rooms.map((r) => renderRoom(r, 'no other owner')),
       'A room with no other owner goes to that person, if they are a member. Otherwise administrators manage it. Nobody is added to a room.',
-      checkbox('Archive those that get no owner, which stops their webhooks', 'archiveRooms')),
-    part('Webhooks', b.hooks.map(renderHook), 'They go to that person, and keep their URLs.', checkbox('Revoke them instead', 'endHooks')),
-    part('Bots', b.bots, `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.`, checkbox('Keep the tokens instead', 'keepTokens')),
+      checkbox('Archive those that get no owner, which stops their webhooks', 'archiveRooms'),
+    ),
+    part(
+      'Webhooks',
+      b.hooks.map(renderHook),
+      'They go to that person, and keep their URLs.',
+      checkbox('Revoke them instead', 'endHooks'),
+    ),
+    part(
+      'Bots',
+      b.bots,
+      `${b.name} got their tokens, so these are revoked. A bot stops until it gets a new one.`,
+      checkbox('Keep the tokens instead', 'keepTokens'),
+    ),
     part('Other bots', b.otherBots, 'It is not known who got their tokens, so these stay.'),
     botHooks,
     part('Invites', links, 'They end.'),
-    part('Devices', b.devices.map((d) => el('bdi', d.label || 'A device without a name')), 'They are signed out.'),
+    part(
+      'Devices',
+      b.devices.map((d) => el('bdi', d.label || 'A device without a name')),
+      'They are signed out.',
+    ),
     b.more && el('p.hint', 'There is more than is listed here. It is treated alike.'),
   ];
 }
@@ -76,18 +144,44 @@ async function showDone(b, did, isShown) {
   const after = await tryBelongings(b.name);
   const botHooks = await renderBotHooks(b); // again, as the tokens worked while the question was open
   if (!isShown()) return toast(`${b.name} is offboarded.`);
-  dialog(`${b.name} is offboarded`, !b.deleted && el('p', 'The account is suspended, and signed out everywhere.'),
+  dialog(
+    `${b.name} is offboarded`,
+    !b.deleted && el('p', 'The account is suspended, and signed out everywhere.'),
     stepsElsewhere(b, true).map((step) => el('p.caution', step)),
-    part('Rooms', (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')), 'Under Rooms, you can make a member the owner of a room that has none.'),
-    !did.endHooks && part('Webhooks', b.hooks.map(renderHook), `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`),
-    part('Bots', b.bots, `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`),
+    part(
+      'Rooms',
+      (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')),
+      'Under Rooms, you can make a member the owner of a room that has none.',
+    ),
+    !did.endHooks &&
+      part(
+        'Webhooks',
+        b.hooks.map(renderHook),
+        `${did.to} has them now. ${b.name} may still know their URLs, which can be replaced under Webhooks.`,
+      ),
+    part(
+      'Bots',
+      b.bots,
+      `${did.keepTokens ? `${b.name} can still use them` : 'They are stopped'}. Give each a new token under Accounts.`,
+    ),
     botHooks,
-    part('Rooms that only these bots own', b.rooms.filter((r) => r.owners.length > 0 && r.owners.every((name) => b.bots.includes(name))).map((r) => renderRoom(r, '')),
-      'To hand them to a person, offboard the bots too.'),
+    part(
+      'Rooms that only these bots own',
+      b.rooms
+        .filter((r) => r.owners.length > 0 && r.owners.every((name) => b.bots.includes(name)))
+        .map((r) => renderRoom(r, '')),
+      'To hand them to a person, offboard the bots too.',
+    ),
     // the answer to the first attempt may have been lost
-    b.suspended && !b.admin && b.hooks.length === 0
-      && el('p.hint', `If ${b.name} was offboarded before, bots may still need new tokens, and webhooks new URLs. See Accounts and Webhooks.`),
-    el('div.buttons', button('Done', closeDialog, '.primary')));
+    b.suspended &&
+      !b.admin &&
+      b.hooks.length === 0 &&
+      el(
+        'p.hint',
+        `If ${b.name} was offboarded before, bots may still need new tokens, and webhooks new URLs. See Accounts and Webhooks.`,
+      ),
+    el('div.buttons', button('Done', closeDialog, '.primary')),
+  );
 }
 
 /** @param {string} name @param {number} [uid] without it, a deleted account is meant */
@@ -96,23 +190,47 @@ export async function offboard(name, uid) {
   const reply = await askNow({ listBelongings: { name } });
   const b = reply.belongings;
   if (uid && b.uid !== uid) throw new Refusal('E_RECREATED');
-  if (!uid && !b.deleted) throw new Error(`An account called ${b.name} exists. If you mean that one, choose it in the list. Otherwise see Webhooks, and the bots’ accounts.`);
+  if (!uid && !b.deleted)
+    throw new Error(
+      `An account called ${b.name} exists. If you mean that one, choose it in the list. Otherwise see Webhooks, and the bots’ accounts.`,
+    );
   const botHooks = await renderBotHooks(b);
   if (!isShown()) return;
-  dialog(`Offboard ${name}?`, form(renderPlan(b, botHooks), 'Offboard', (values) => {
-    const to = (values.to ?? '').trim().replace(/^@/, '');
-    const command = { name, uid: b.uid, to, endHooks: 'endHooks' in values, keepTokens: 'keepTokens' in values, archiveRooms: 'archiveRooms' in values };
-    if (b.hooks.length > 0 && !to && !command.endHooks) throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
-    const give = async () => {
-      const isStillShown = thisDialog();
-      await runNow({ offboard: command }, null, aboutMessage(reply));
-      Promise.all([askAbout([name]), loadConversations()]).catch(() => {}); // or the next refresh does it
-      await showDone(b, command, isStillShown);
-    };
-    return to ? grant(to, 'Offboard', give) : give();
-  }, '.danger'));
+  dialog(
+    `Offboard ${name}?`,
+    form(
+      renderPlan(b, botHooks),
+      'Offboard',
+      (values) => {
+        const to = (values.to ?? '').trim().replace(/^@/, '');
+        const command = {
+          name,
+          uid: b.uid,
+          to,
+          endHooks: 'endHooks' in values,
+          keepTokens: 'keepTokens' in values,
+          archiveRooms: 'archiveRooms' in values,
+        };
+        if (b.hooks.length > 0 && !to && !command.endHooks)
+          throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
+        const give = async () => {
+          const isStillShown = thisDialog();
+          await runNow({ offboard: command }, null, aboutMessage(reply));
+          Promise.all([askAbout([name]), loadConversations()]).catch(() => {}); // or the next refresh does it
+          await showDone(b, command, isStillShown);
+        };
+        return to ? grant(to, 'Offboard', give) : give();
+      },
+      '.danger',
+    ),
+  );
   offerCancel();
   $('dialog-title').focus(); // so that no key answers by accident
 }
 
-export const offboardDeleted = () => askForDeleted('Offboard', 'The webhooks of a deleted account go on, and so do the tokens of bots that it got.', offboard);
+export const offboardDeleted = () =>
+  askForDeleted(
+    'Offboard',
+    'The webhooks of a deleted account go on, and so do the tokens of bots that it got.',
+    offboard,
+  );

@@ -13,7 +13,10 @@ import { setText, showRows } from './elements.js';
 const page = async (before, limit) => (await askNow({ listActions: { before, limit } })).actions;
 
 /** inWords makes "for 7 days" of "for 168h0m0s". @param {string} text */
-const inWords = (text) => text.replace(/(?<=for )(\d+)h0m0s\b/, (_, hours) => (hours % 24 ? count(Number(hours), 'hour') : count(hours / 24, 'day')));
+const inWords = (text) =>
+  text.replace(/(?<=for )(\d+)h0m0s\b/, (_, hours) =>
+    hours % 24 ? count(Number(hours), 'hour') : count(hours / 24, 'day'),
+  );
 
 /** @returns {Section} */
 export function recordSection() {
@@ -24,9 +27,24 @@ export function recordSection() {
   let shown = { actions: [], next: 0 };
 
   function render() {
-    showRows(list, shown.actions, ({ by, date, text }) => el('li', { tabIndex: -1 },
-      el('span.words', el('b', el('strong', by || 'An operator'), ' ', el('bdi', inWords(text))), ' ', el('small', dateAndTime(date)))));
-    setText(status, shown.actions.length ? 'What administrators and operators did, the newest first. It never has what a message said.' : 'Nothing is recorded yet.');
+    showRows(list, shown.actions, ({ by, date, text }) =>
+      el(
+        'li',
+        { tabIndex: -1 },
+        el(
+          'span.words',
+          el('b', el('strong', by || 'An operator'), ' ', el('bdi', inWords(text))),
+          ' ',
+          el('small', dateAndTime(date)),
+        ),
+      ),
+    );
+    setText(
+      status,
+      shown.actions.length
+        ? 'What administrators and operators did, the newest first. It never has what a message said.'
+        : 'Nothing is recorded yet.',
+    );
     more.hidden = !shown.next;
   }
 
@@ -55,8 +73,14 @@ async function download() {
   let next = 0;
   do {
     const found = await page(next, 500);
-    all.push(...found.actions.map(({ index, date, by, kind, text }) => ({ position: index, date_ms: date, by, kind, text })));
+    all.push(
+      ...found.actions.map(({ index, date, by, kind, text }) => ({ position: index, date_ms: date, by, kind, text })),
+    );
     ({ next } = found);
   } while (next);
-  await (await fileViews()).saveFile(new File([JSON.stringify(all, null, 2), '\n'], `${teamName()}-actions.json`, { type: 'application/json' }));
+  await (
+    await fileViews()
+  ).saveFile(
+    new File([JSON.stringify(all, null, 2), '\n'], `${teamName()}-actions.json`, { type: 'application/json' }),
+  );
 }

@@ -23,7 +23,11 @@ function casesOf(reports) {
   for (const { hit, ...report } of reports) {
     const m = hit?.message;
     if (!m) continue;
-    const found = cases.get(m.index) ?? { m: { ...m, name: hit.author, body: m.unsent ? '' : m.body }, where: hit.in, reports: [] };
+    const found = cases.get(m.index) ?? {
+      m: { ...m, name: hit.author, body: m.unsent ? '' : m.body },
+      where: hit.in,
+      reports: [],
+    };
     cases.set(m.index, found);
     found.reports.push(report);
   }
@@ -34,7 +38,10 @@ function casesOf(reports) {
 export function reportsSection() {
   const status = el('p.hint', { role: 'status' });
   const list = el('ul.reports');
-  const more = Object.assign(button('More', () => update(wanted + 1)), { hidden: true });
+  const more = Object.assign(
+    button('More', () => update(wanted + 1)),
+    { hidden: true },
+  );
   let wanted = 1; // pages
 
   async function update(pages = wanted) {
@@ -48,7 +55,12 @@ export function reportsSection() {
       ({ next, open } = reports);
     }
     showRows(list, casesOf(all), renderCase);
-    setText(status, open ? `${count(open, 'open report')}, the oldest first.` : 'No report is open. People report a message with its action Report.');
+    setText(
+      status,
+      open
+        ? `${count(open, 'open report')}, the oldest first.`
+        : 'No report is open. People report a message with its action Report.',
+    );
     more.hidden = !next;
     (await erasing()).showOpenReports(open);
   }
@@ -58,17 +70,61 @@ export function reportsSection() {
 /** @param {Case} found */
 function renderCase({ m, where, reports }) {
   const id = `report-${m.index}`;
-  const place = isRoom({ name: where }) ? ['in ', headingOf({ name: where })]
-    : ['in the conversation of ', where.replace(/:\d+$/, '').split(',').map((name, i) => [i > 0 && ', ', nameOf(name)])];
-  const dismiss = () => confirm('Dismiss the report?', `${m.body ? 'The message stays. ' : ''}All reports on it are closed, and nobody is told.`, 'Dismiss',
-    () => runNow({ dismissReport: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)), '.primary');
+  const place = isRoom({ name: where })
+    ? ['in ', headingOf({ name: where })]
+    : [
+        'in the conversation of ',
+        where
+          .replace(/:\d+$/, '')
+          .split(',')
+          .map((name, i) => [i > 0 && ', ', nameOf(name)]),
+      ];
+  const dismiss = () =>
+    confirm(
+      'Dismiss the report?',
+      `${m.body ? 'The message stays. ' : ''}All reports on it are closed, and nobody is told.`,
+      'Dismiss',
+      () => runNow({ dismissReport: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)),
+      '.primary',
+    );
   const files = filesOf(m);
-  return el('li',
-    el('p', el('b', authorOf(m.name, m.program)), ' ', el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited')),
-    el('div.said', m.body ? textOf(m) && renderText(textOf(m)) : el('p.notice', whyNoText(m)), files.length && renderFiles({ ...m, files }, id)),
-    el('ul.reasons', reports.map(({ id: position, by, date, reason }) => el('li', 'Reported by ', nameOf(by), reason && [': ', el('bdi', reason)], ' ', el('small', dateAndTime(date)),
-      m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text is erased.'))))),
-    el('div.buttons', m.body && Object.assign(button('Remove', async () => (await erasing()).remove(m)), { id: `${id}-remove` }),
+  return el(
+    'li',
+    el(
+      'p',
+      el('b', authorOf(m.name, m.program)),
+      ' ',
+      el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited'),
+    ),
+    el(
+      'div.said',
+      m.body ? textOf(m) && renderText(textOf(m)) : el('p.notice', whyNoText(m)),
+      files.length && renderFiles({ ...m, files }, id),
+    ),
+    el(
+      'ul.reasons',
+      reports.map(({ id: position, by, date, reason }) =>
+        el(
+          'li',
+          'Reported by ',
+          nameOf(by),
+          reason && [': ', el('bdi', reason)],
+          ' ',
+          el('small', dateAndTime(date)),
+          m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text is erased.')),
+        ),
+      ),
+    ),
+    el(
+      'div.buttons',
+      m.body &&
+        Object.assign(
+          button('Remove', async () => (await erasing()).remove(m)),
+          { id: `${id}-remove` },
+        ),
       Object.assign(button('Dismiss', dismiss), { id: `${id}-dismiss` }),
-      joined().some((c) => c.id === m.conversation && c.first <= m.seq) && el('a', { href: linkToMessage(m) }, 'Show in its conversation')));
+      joined().some((c) => c.id === m.conversation && c.first <= m.seq) &&
+        el('a', { href: linkToMessage(m) }, 'Show in its conversation'),
+    ),
+  );
 }

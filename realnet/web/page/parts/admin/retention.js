@@ -21,15 +21,21 @@ const FOREVER = -1; // a room's retention, whatever the cluster's is
 /** @param {number} seconds */
 const shown = (seconds) => (seconds > 0 ? keptFor(seconds) : 'No limit');
 
-export const clusterRetention = async () => (await askNow({ listErased: { after: Number.MAX_SAFE_INTEGER } })).erased.retentionSec;
+export const clusterRetention = async () =>
+  (await askNow({ listErased: { after: Number.MAX_SAFE_INTEGER } })).erased.retentionSec;
 
 /** @returns {Section} */
 export function retentionSection() {
   const [cluster, rooms] = [el('ul.entries'), el('ul.entries')];
   async function update() {
     if (!hasErasure()) throw new Refusal('E_OLDER_SERVER');
-    showRows(cluster, [await clusterRetention()], (seconds) => row('retention-cluster', () => chooseRetention(),
-      { title: 'The cluster', text: 'Direct conversations, groups, and rooms without a retention of their own.', after: el('span.value', shown(seconds)) }));
+    showRows(cluster, [await clusterRetention()], (seconds) =>
+      row('retention-cluster', () => chooseRetention(), {
+        title: 'The cluster',
+        text: 'Direct conversations, groups, and rooms without a retention of their own.',
+        after: el('span.value', shown(seconds)),
+      }),
+    );
     /** @type {Received.RoomOverview[]} */
     const all = [];
     for (let more = true; more;) {
@@ -37,22 +43,51 @@ export function retentionSection() {
       all.push(...page.rooms);
       ({ more } = page);
     }
-    showRows(rooms, all.filter((r) => r.retentionSec), (r) => row(`retention-${r.id}`, () => chooseRetention(r),
-      { title: headingOf(r), text: r.archived ? 'Archived' : count(r.members, 'member'), after: el('span.value', shown(r.retentionSec)) }));
+    showRows(
+      rooms,
+      all.filter((r) => r.retentionSec),
+      (r) =>
+        row(`retention-${r.id}`, () => chooseRetention(r), {
+          title: headingOf(r),
+          text: r.archived ? 'Archived' : count(r.members, 'member'),
+          after: el('span.value', shown(r.retentionSec)),
+        }),
+    );
   }
   const content = [
-    el('p.hint', 'Messages and their files are erased when they reach this age. Members see what holds in each conversation.'), cluster,
-    el('div.group', el('h3', 'Rooms with their own'), rooms, el('p.hint', 'To give a room its own retention, open it under ', el('a', { href: '#/admin/rooms' }, 'all rooms'), '.')),
+    el(
+      'p.hint',
+      'Messages and their files are erased when they reach this age. Members see what holds in each conversation.',
+    ),
+    cluster,
+    el(
+      'div.group',
+      el('h3', 'Rooms with their own'),
+      rooms,
+      el(
+        'p.hint',
+        'To give a room its own retention, open it under ',
+        el('a', { href: '#/admin/rooms' }, 'all rooms'),
+        '.',
+      ),
+    ),
   ];
   return { content, update, everyMs: 60000 };
 }
 
 /** @param {Room | undefined} room @param {number} seconds */
-const preview = (room, seconds) => askNow({ previewErasure: { kind: 'PREVIEW_KIND_RETENTION', name: room && nameOfRoom(room), seconds, dateMs: Date.now() } });
+const preview = (room, seconds) =>
+  askNow({
+    previewErasure: { kind: 'PREVIEW_KIND_RETENTION', name: room && nameOfRoom(room), seconds, dateMs: Date.now() },
+  });
 
 /** @param {string} typed */
 function secondsOf(typed) {
-  const digits = typed.trim().replace(/^(\d{1,2})[\s,.'’](\d{3})$/, (all, high, low) => (all === Number(high + low).toLocaleString() ? high + low : all));
+  const digits = typed
+    .trim()
+    .replace(/^(\d{1,2})[\s,.'’](\d{3})$/, (all, high, low) =>
+      all === Number(high + low).toLocaleString() ? high + low : all,
+    );
   if (/^\d+$/.test(digits) && Number(digits) >= 1 && Number(digits) <= MAX_DAYS) return Number(digits) * DAY_SEC;
   const text = `Nothing was changed. The days must be a whole number from 1 to ${MAX_DAYS.toLocaleString()}. To turn retention off, choose “Keep everything”.`;
   throw Object.assign(new Error(text), { field: 'days' });
@@ -61,20 +96,44 @@ function secondsOf(typed) {
 /** @param {Room} [room] without it, the cluster's is meant */
 export async function chooseRetention(room) {
   const wasShown = thisDialog();
-  const [{ preview: { seconds: own } }, inherited] = await Promise.all([preview(room, room ? FOREVER : 0), clusterRetention()]);
+  const [
+    {
+      preview: { seconds: own },
+    },
+    inherited,
+  ] = await Promise.all([preview(room, room ? FOREVER : 0), clusterRetention()]);
   if (!wasShown()) return;
   /** @param {string} label @param {string} value @param {boolean} checked */
   const choice = (label, value, checked) => checkbox(label, 'keep', { type: 'radio', value, checked });
   const limited = choice('Erase after some days', 'days', own > 0);
   const oninput = () => limited.querySelector('input')?.click();
   const fields = [
-    el('fieldset.choices', el('legend.unseen', 'Retention'), room && choice(`As the cluster: ${shown(inherited).toLowerCase()}`, '0', own === 0),
-      choice('Keep everything', room ? `${FOREVER}` : '0', room ? own < 0 : own === 0), limited),
-    field('Days', 'days', { value: own >= DAY_SEC ? `${Math.round(own / DAY_SEC)}` : '', required: false, inputMode: 'numeric', maxLength: 20, oninput },
-      `From 1 to ${MAX_DAYS.toLocaleString()}. You see how much would go before anything is erased.`),
+    el(
+      'fieldset.choices',
+      el('legend.unseen', 'Retention'),
+      room && choice(`As the cluster: ${shown(inherited).toLowerCase()}`, '0', own === 0),
+      choice('Keep everything', room ? `${FOREVER}` : '0', room ? own < 0 : own === 0),
+      limited,
+    ),
+    field(
+      'Days',
+      'days',
+      {
+        value: own >= DAY_SEC ? `${Math.round(own / DAY_SEC)}` : '',
+        required: false,
+        inputMode: 'numeric',
+        maxLength: 20,
+        oninput,
+      },
+      `From 1 to ${MAX_DAYS.toLocaleString()}. You see how much would go before anything is erased.`,
+    ),
   ];
-  dialog(`Retention of ${room ? titleOf(room) : 'the cluster'}`, form(fields, 'Continue',
-    ({ keep, days }) => confirmRetention(room, keep === 'days' ? secondsOf(days) : Number(keep), inherited)));
+  dialog(
+    `Retention of ${room ? titleOf(room) : 'the cluster'}`,
+    form(fields, 'Continue', ({ keep, days }) =>
+      confirmRetention(room, keep === 'days' ? secondsOf(days) : Number(keep), inherited),
+    ),
+  );
 }
 
 /** @param {Room | undefined} room @param {number} seconds @param {number} inherited the cluster's */
@@ -86,14 +145,37 @@ async function confirmRetention(room, seconds, inherited) {
   const inForce = room ? seconds || inherited : seconds;
   const where = room ? `in ${titleOf(room)}` : 'in all conversations, except rooms with a retention of their own';
   async function save() {
-    await runNow({ setRetention: { ...room ? { room: room.id } : { cluster: true }, seconds } }, null, aboutMessage(reply));
+    await runNow(
+      { setRetention: { ...(room ? { room: room.id } : { cluster: true }), seconds } },
+      null,
+      aboutMessage(reply),
+    );
     toast('The retention is saved.');
   }
-  if (inForce <= 0) return confirm('Keep everything?', `Nothing is erased for its age ${where}. What was erased does not come back.`, 'Save', save, '.primary');
-  const now = messages ? `This erases ${count(messages, 'message')} and ${filesIn(reply.preview)} now${room ? '' : `, in ${count(conversations, 'conversation')}`}.`
-    : imported ? 'This erases nothing now.' : 'No message is that old yet.';
-  const staying = imported ? [` ${count(imported, 'imported message')} with an older date will stay, because age counts from the import. To count by their dates, an operator runs `,
-    el('code', 'parleyd retention --imported by-date'), '.'] : [];
-  confirm(`Keep messages for ${keptFor(inForce)}?`, [el('b', now), ` From now on, messages and files are erased at that age ${where}. ${FINAL}`, ...staying],
-    messages ? 'Erase and save' : 'Save', save);
+  if (inForce <= 0)
+    return confirm(
+      'Keep everything?',
+      `Nothing is erased for its age ${where}. What was erased does not come back.`,
+      'Save',
+      save,
+      '.primary',
+    );
+  const now = messages
+    ? `This erases ${count(messages, 'message')} and ${filesIn(reply.preview)} now${room ? '' : `, in ${count(conversations, 'conversation')}`}.`
+    : imported
+      ? 'This erases nothing now.'
+      : 'No message is that old yet.';
+  const staying = imported
+    ? [
+        ` ${count(imported, 'imported message')} with an older date will stay, because age counts from the import. To count by their dates, an operator runs `,
+        el('code', 'parleyd retention --imported by-date'),
+        '.',
+      ]
+    : [];
+  confirm(
+    `Keep messages for ${keptFor(inForce)}?`,
+    [el('b', now), ` From now on, messages and files are erased at that age ${where}. ${FINAL}`, ...staying],
+    messages ? 'Erase and save' : 'Save',
+    save,
+  );
 }

@@ -19,7 +19,14 @@ import { clusterRetention } from './retention.js';
 const isOrphan = (r) => !r.archived && r.owners.length === 0;
 
 /** @param {Room} r */
-const describe = (r) => (r.importing ? 'Hidden until its import has finished' : [r.private ? 'Private' : 'Public', count(r.members, 'member'), r.owners.length ? `owned by ${r.owners.join(', ')}` : 'no owner'].join(' · '));
+const describe = (r) =>
+  r.importing
+    ? 'Hidden until its import has finished'
+    : [
+        r.private ? 'Private' : 'Public',
+        count(r.members, 'member'),
+        r.owners.length ? `owned by ${r.owners.join(', ')}` : 'no owner',
+      ].join(' · ');
 
 /** @param {Room} r */
 const stateOf = (r) => (r.importing ? 'Importing' : r.archived ? 'Archived' : '');
@@ -35,11 +42,22 @@ export function roomsSection() {
     words: (r) => [r.name, r.private ? 'private' : 'public', stateOf(r), isOrphan(r) ? 'no owner' : '', ...r.owners],
     summary: (all) => count(all.length, 'room'),
     order: (a, b) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name),
-    render: (r) => row(`room-${r.id}`, () => showRoom(r), { title: headingOf(r), text: describe(r), after: stateOf(r) && tag(stateOf(r)) }),
+    render: (r) =>
+      row(`room-${r.id}`, () => showRoom(r), {
+        title: headingOf(r),
+        text: describe(r),
+        after: stateOf(r) && tag(stateOf(r)),
+      }),
   });
   const createRoom = () => showFromDirectory('Create a room', (loaded) => loaded.createRoom());
   const cleanRooms = () => showFromDirectory('Clean up', (loaded) => loaded.cleanRooms());
-  return { content: [el('div.buttons', button('Create a room', createRoom, '.primary'), button('Clean up', cleanRooms)), content], update };
+  return {
+    content: [
+      el('div.buttons', button('Create a room', createRoom, '.primary'), button('Clean up', cleanRooms)),
+      content,
+    ],
+    update,
+  };
 }
 
 /**
@@ -50,13 +68,27 @@ async function renderClosed(id) {
   const [r] = (await askNow({ listAllRooms: { after: id - 1 } })).rooms.rooms;
   if (r?.id !== id) throw new Error('This room was deleted.');
   if (r.importing) {
-    return [el('p', 'This conversation is being imported, and appears when that has finished. If the import was stopped, an operator can run it again.'),
-      el('p.hint', 'Deleting it drops what has been imported of it.'), el('div.buttons', button('Delete room', () => deleteRoom(r)))];
+    return [
+      el(
+        'p',
+        'This conversation is being imported, and appears when that has finished. If the import was stopped, an operator can run it again.',
+      ),
+      el('p.hint', 'Deleting it drops what has been imported of it.'),
+      el(
+        'div.buttons',
+        button('Delete room', () => deleteRoom(r)),
+      ),
+    ];
   }
-  const retentionSec = hasErasure() ? Math.max(r.retentionSec || await clusterRetention(), 0) : 0;
+  const retentionSec = hasErasure() ? Math.max(r.retentionSec || (await clusterRetention()), 0) : 0;
   return [
     el('p', describe(r)),
-    el('p.hint', r.archived ? 'It is archived.' : 'Only its members can see into this room. Administrators manage it if it has no owner left.'),
+    el(
+      'p.hint',
+      r.archived
+        ? 'It is archived.'
+        : 'Only its members can see into this room. Administrators manage it if it has no owner left.',
+    ),
     (await directory()).renderErasure({ ...r, retentionSec }),
   ];
 }
@@ -67,16 +99,25 @@ function showRoom(r) {
   dialog(titleOf(r), part);
   load(part, async () => {
     const { hasOwner, renderRoom } = await directory();
-    const reply = !r.importing && await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
-      if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
-    });
+    const reply =
+      !r.importing &&
+      (await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
+        if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
+      }));
     if (!reply) return renderClosed(r.id);
-    const { conversations: [c], members } = reply.listing;
+    const {
+      conversations: [c],
+      members,
+    } = reply.listing;
     if (part.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
     const managers = hasOwner(members) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
     return [
       c.topic && el('p', { dir: 'auto' }, renderLine(c.topic)),
-      el('p.hint', c.archived ? 'It is archived.' : managers, (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')]),
+      el(
+        'p.hint',
+        c.archived ? 'It is archived.' : managers,
+        (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')],
+      ),
       renderRoom(reply.listing, () => showRoom(r)),
     ];
   });

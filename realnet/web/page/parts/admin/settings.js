@@ -18,14 +18,35 @@ const WORDS = {
   },
   'Signing up and in': {
     'registration': ['Who can sign up', 'Whether new people can create an account, and need an invite for it.'],
-    'company-sign-in': ['Company sign-in', 'If it is required, only guests and bots sign in with a password. Who has not linked their account needs a reset link once they are signed out.'],
-    'second-factor': ['Second factor', 'If it is required, people with only a password add a passkey or an app when they sign in.'],
-    'session-max': ['Longest session', 'How long a device stays signed in, such as 12h or 30d. With off, only company accounts have a limit: 30 days.'],
-    'session-idle': ['Idle sessions', 'How long a device that is not in use stays signed in, such as 12h or 30d. With off it is 90 days.'],
-    'login-policy': ['Devices at a time', 'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.'],
+    'company-sign-in': [
+      'Company sign-in',
+      'If it is required, only guests and bots sign in with a password. Who has not linked their account needs a reset link once they are signed out.',
+    ],
+    'second-factor': [
+      'Second factor',
+      'If it is required, people with only a password add a passkey or an app when they sign in.',
+    ],
+    'session-max': [
+      'Longest session',
+      'How long a device stays signed in, such as 12h or 30d. With off, only company accounts have a limit: 30 days.',
+    ],
+    'session-idle': [
+      'Idle sessions',
+      'How long a device that is not in use stays signed in, such as 12h or 30d. With off it is 90 days.',
+    ],
+    'login-policy': [
+      'Devices at a time',
+      'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.',
+    ],
     'contact': ['Whom to ask', 'Shown under “Forgot your password?”, also to strangers.'],
-    'min-password': ['Shortest password', 'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.'],
-    'hide-names': ['Hide who has an account', 'Whether a sign-in with an unknown name gets the same answer as a wrong password.'],
+    'min-password': [
+      'Shortest password',
+      'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.',
+    ],
+    'hide-names': [
+      'Hide who has an account',
+      'Whether a sign-in with an unknown name gets the same answer as a wrong password.',
+    ],
     'auth': ['Passwords', 'Whether signing in needs one. This is fixed when a cluster is made.'],
     'max-devices': ['Devices per account', 'How many browsers and terminals one account can be signed in on.'],
     'max-logins': ['Sign-ins per day', 'How often one account can sign in on a new device in a day.'],
@@ -33,11 +54,20 @@ const WORDS = {
   },
   'Messages': {
     'max-body': ['Longest message', 'In bytes. A Latin letter takes one, other characters up to four.'],
-    'send-rate': ['Messages per second', 'How fast one account can go on writing. 0 turns off this limit and several others.'],
+    'send-rate': [
+      'Messages per second',
+      'How fast one account can go on writing. 0 turns off this limit and several others.',
+    ],
     'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
     'daily-bytes': ['Text per day', 'How many bytes one account can write in a day.'],
-    'max-queue': ['Waiting messages', 'How many can wait for somebody who is away. Then further direct messages are refused.'],
-    'edit': ['Editing', 'For how long authors can edit a message. An edit erases the earlier text. Only an operator can change this.'],
+    'max-queue': [
+      'Waiting messages',
+      'How many can wait for somebody who is away. Then further direct messages are refused.',
+    ],
+    'edit': [
+      'Editing',
+      'For how long authors can edit a message. An edit erases the earlier text. Only an operator can change this.',
+    ],
     'take-back': ['Taking back', 'For how long authors can take a message back. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
@@ -55,19 +85,43 @@ const WORDS = {
   },
   'Files': {
     'max-file': ['Largest file', 'How large one file can be, such as 100MiB or 2GiB.'],
-    'file-quota': ['Files per account', 'How much the files of one account can take in all, such as 10GiB. With off there is no limit.'],
-    'guest-daily-files': ['Uploads of a guest per day', 'How much one guest can upload in a day, such as 250MiB. With off there is no limit.'],
-    'file-quota-cluster': ['Files in all', 'How much all files can take together, such as 500GiB. With off only the disks or the bucket limit them.'],
+    'file-quota': [
+      'Files per account',
+      'How much the files of one account can take in all, such as 10GiB. With off there is no limit.',
+    ],
+    'guest-daily-files': [
+      'Uploads of a guest per day',
+      'How much one guest can upload in a day, such as 250MiB. With off there is no limit.',
+    ],
+    'file-quota-cluster': [
+      'Files in all',
+      'How much all files can take together, such as 500GiB. With off only the disks or the bucket limit them.',
+    ],
   },
   'Notifications': {
-    'push': ['Push notifications', 'Whether the servers notify devices on which Parley is closed. The browsers’ push services cannot read the text. Only an operator can change this.'],
-    'push-delay': ['Time to read first', 'How long a message can be read elsewhere before it is pushed, such as 10s or 2m.'],
-    'push-hosts': ['More push services', 'Hosts that the servers send to, besides those of Google, Mozilla, Microsoft and Apple. Only an operator can change this.'],
+    'push': [
+      'Push notifications',
+      'Whether the servers notify devices on which Parley is closed. The browsers’ push services cannot read the text. Only an operator can change this.',
+    ],
+    'push-delay': [
+      'Time to read first',
+      'How long a message can be read elsewhere before it is pushed, such as 10s or 2m.',
+    ],
+    'push-hosts': [
+      'More push services',
+      'Hosts that the servers send to, besides those of Google, Mozilla, Microsoft and Apple. Only an operator can change this.',
+    ],
   },
   'Backups': {
-    'backup-every': ['Time between backups', 'How often each server makes one: 1d is daily, 6h every six hours, off never. A server’s own schedule wins.'],
+    'backup-every': [
+      'Time between backups',
+      'How often each server makes one: 1d is daily, 6h every six hours, off never. A server’s own schedule wins.',
+    ],
     'backup-keep': ['Backups to keep', 'How many each server keeps. It deletes older ones.'],
-    'backup-recipient': ['Encryption', 'The public keys for which backups are encrypted. Without one of the secret keys, nobody can restore them. Only an operator can change this.'],
+    'backup-recipient': [
+      'Encryption',
+      'The public keys for which backups are encrypted. Without one of the secret keys, nobody can restore them. Only an operator can change this.',
+    ],
   },
   'Other': {
     'lease': ['Time until offline', 'For how many seconds a silent device still counts as in use.'],
@@ -78,12 +132,25 @@ const WORDS = {
 
 /** @type {Record<string, string | undefined>} the words for a value, by NAME=VALUE */
 const CHOICES = {
-  'registration=open': 'Anybody', 'registration=invite': 'Invited people', 'registration=closed': 'Nobody',
-  'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
-  'auth=password': 'Needed', 'auth=open': 'None', 'hide-names=on': 'On', 'hide-names=off': 'Off',
-  'take-back=day': 'For a day', 'take-back=always': 'At any age', 'edit=day': 'For a day', 'edit=always': 'At any age',
-  'company-sign-in=optional': 'Optional', 'company-sign-in=required': 'Required', 'second-factor=optional': 'Optional', 'second-factor=required': 'Required',
-  'push=on': 'On', 'push=off': 'Off',
+  'registration=open': 'Anybody',
+  'registration=invite': 'Invited people',
+  'registration=closed': 'Nobody',
+  'login-policy=exclusive': 'One',
+  'login-policy=multi': 'Several',
+  'auth=password': 'Needed',
+  'auth=open': 'None',
+  'hide-names=on': 'On',
+  'hide-names=off': 'Off',
+  'take-back=day': 'For a day',
+  'take-back=always': 'At any age',
+  'edit=day': 'For a day',
+  'edit=always': 'At any age',
+  'company-sign-in=optional': 'Optional',
+  'company-sign-in=required': 'Required',
+  'second-factor=optional': 'Optional',
+  'second-factor=required': 'Required',
+  'push=on': 'On',
+  'push=off': 'Off',
 };
 
 /** @param {string} digits */
@@ -93,13 +160,27 @@ const grouped = (digits) => BigInt(digits).toLocaleString();
 function describe({ name, value, allowed, meaning }, unlimited) {
   const group = Object.keys(WORDS).find((g) => Object.hasOwn(WORDS[g], name)) ?? 'Other';
   const [title, text] = WORDS[group][name] ?? [name, meaning];
-  const range = allowed.match(/^(\d+) to (\d+)$/)?.slice(1).map(grouped).join(' to ');
+  const range = allowed
+    .match(/^(\d+) to (\d+)$/)
+    ?.slice(1)
+    .map(grouped)
+    .join(' to ');
   return {
-    name, value, group, title, range, allowed,
-    text: unlimited && meaning.includes('off where send-rate is 0') ? `${text} Off while “Messages per second” is 0.` : text,
+    name,
+    value,
+    group,
+    title,
+    range,
+    allowed,
+    text:
+      unlimited && meaning.includes('off where send-rate is 0')
+        ? `${text} Off while “Messages per second” is 0.`
+        : text,
     choices: /^(\w+, )*\w+ or \w+$/.test(allowed) ? allowed.split(/, | or /) : null,
     fixed: meaning.endsWith('; fixed') || meaning.endsWith('only operators set it'),
-    shown: CHOICES[`${name}=${value}`] ?? (range ? grouped(value) : name === 'backup-recipient' && value === 'off' ? 'Off' : value || 'Not set'),
+    shown:
+      CHOICES[`${name}=${value}`] ??
+      (range ? grouped(value) : name === 'backup-recipient' && value === 'off' ? 'Off' : value || 'Not set'),
   };
 }
 
@@ -113,11 +194,22 @@ export function settingsSection() {
   });
   async function update() {
     const { settings } = (await askNow({ listSettings: {} })).settings;
-    const all = settings.map((s) => describe(s, settings.some((o) => o.name === 'send-rate' && o.value === '0')));
+    const all = settings.map((s) =>
+      describe(
+        s,
+        settings.some((o) => o.name === 'send-rate' && o.value === '0'),
+      ),
+    );
     for (const { name, order, list, element } of groups) {
       const own = all.filter((s) => s.group === name).sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
       element.hidden = own.length === 0;
-      showRows(list, own, (s) => row(`setting-${s.name}`, () => showSetting(s), { title: s.title, text: s.text, after: el('bdi.value', s.shown) }));
+      showRows(list, own, (s) =>
+        row(`setting-${s.name}`, () => showSetting(s), {
+          title: s.title,
+          text: s.text,
+          after: el('bdi.value', s.shown),
+        }),
+      );
     }
   }
   return { content: [el('p.hint', 'A change holds at once, on all servers.'), groups.map((g) => g.element)], update };
@@ -126,10 +218,20 @@ export function settingsSection() {
 /** @param {Setting} s */
 function renderField({ name, value, title, choices, range, allowed }) {
   if (choices) {
-    return el('fieldset.choices', el('legend.unseen', title),
-      choices.map((c) => checkbox(CHOICES[`${name}=${c}`] ?? c, 'value', { type: 'radio', value: c, checked: c === value })));
+    return el(
+      'fieldset.choices',
+      el('legend.unseen', title),
+      choices.map((c) =>
+        checkbox(CHOICES[`${name}=${c}`] ?? c, 'value', { type: 'radio', value: c, checked: c === value }),
+      ),
+    );
   }
-  return field('Value', 'value', { value, required: false, maxLength: 250, inputMode: range ? 'numeric' : 'text' }, range ? `From ${range}.` : `Allowed: ${allowed}.`);
+  return field(
+    'Value',
+    'value',
+    { value, required: false, maxLength: 250, inputMode: range ? 'numeric' : 'text' },
+    range ? `From ${range}.` : `Allowed: ${allowed}.`,
+  );
 }
 
 /** @param {Setting} s */
@@ -143,9 +245,12 @@ function showSetting(s) {
     const value = s.range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
     await runNow({ set: { name: s.name, value } }).catch((error) => {
       if (error.code === 'E_NO_PROVIDER') throw new Error('An operator must run parleyd sso set first.');
-      if (error.code === 'E_LINK_NEEDED') throw new Error('Link your own account first, under Settings and Signing in.');
+      if (error.code === 'E_LINK_NEEDED')
+        throw new Error('Link your own account first, under Settings and Signing in.');
       const wanted = s.range ? `The value must be a whole number from ${s.range}` : `Allowed: ${s.allowed}`;
-      throw error.code === 'E_BAD_SETTING' ? Object.assign(new Error(`Nothing was changed. ${wanted}.`), { field: 'value' }) : error;
+      throw error.code === 'E_BAD_SETTING'
+        ? Object.assign(new Error(`Nothing was changed. ${wanted}.`), { field: 'value' })
+        : error;
     });
     toast(`“${s.title}” is saved.`);
     refreshPolicy();

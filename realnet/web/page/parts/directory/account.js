@@ -20,42 +20,78 @@ const ended = new Promise((resolve) => on('ended', resolve));
  */
 async function askForProof(task) {
   if (!state.me.linked && !state.me.noPassword && !localStorage.getItem(PROVED)) {
-    return { field: !state.hello.policy.openAuth && field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }), run: runNow };
+    return {
+      field:
+        !state.hello.policy.openAuth &&
+        field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }),
+      run: runNow,
+    };
   }
   const { needFreshProof, runFresh } = await signingIn();
   await needFreshProof(task);
-  return { field: null, run: (command, passwords) => runFresh(command, { ...passwords, way: 'WAY_FRESH_PROOF' }, task) };
+  return {
+    field: null,
+    run: (command, passwords) => runFresh(command, { ...passwords, way: 'WAY_FRESH_PROOF' }, task),
+  };
 }
 
 export function showAccount() {
   const { openAuth, multiLogin, providerPage } = state.hello.policy;
   const { name, admin, guest, bot, linked } = state.me;
-  dialog(labelOf(name),
-    el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `, el('bdi', state.me.label)),
-    el('ul.rows.menu-rows',
+  dialog(
+    labelOf(name),
+    el(
+      'p.hint',
+      labelOf(name) !== name && `@${name} · `,
+      `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()}, on `,
+      el('bdi', state.me.label),
+    ),
+    el(
+      'ul.rows.menu-rows',
       knowsLevel7() && entry('Edit profile', 'Your name, photo and status', editProfile),
-      entry('Notifications', 'This device, pauses and quiet hours', () => showPart('Notifications', notifying, (loaded) => loaded.showNotifications())),
+      entry('Notifications', 'This device, pauses and quiet hours', () =>
+        showPart('Notifications', notifying, (loaded) => loaded.showNotifications()),
+      ),
       entry('Devices', 'Where you are signed in', () => showOnDemand('Your devices', 'showDevices')),
       !multiLogin && !guest && entry('Several devices', 'This team allows one at a time', offerSeveralDevices),
-      !openAuth && !bot && hasLevel8() && entry('Signing in', linked || providerPage ? 'Your company account, and more' : 'Passkeys and codes', () => showPart('Signing in', signingIn, (loaded) => loaded.showWays())),
+      !openAuth &&
+        !bot &&
+        hasLevel8() &&
+        entry('Signing in', linked || providerPage ? 'Your company account, and more' : 'Passkeys and codes', () =>
+          showPart('Signing in', signingIn, (loaded) => loaded.showWays()),
+        ),
       !openAuth && !bot && !linked && entry('Change password', '', changePassword),
       entry('Blocked people', '', showBlocked),
-      entry('Help', 'Keys and formatting', showHelp)),
-    el('div.buttons.leaving', button('Sign out', signOut, '.quiet'), button('Delete account', deleteAccount, '.quiet'), el('small.meaning', 'Signing out deletes your drafts in this browser.')));
+      entry('Help', 'Keys and formatting', showHelp),
+    ),
+    el(
+      'div.buttons.leaving',
+      button('Sign out', signOut, '.quiet'),
+      button('Delete account', deleteAccount, '.quiet'),
+      el('small.meaning', 'Signing out deletes your drafts in this browser.'),
+    ),
+  );
 }
 
 /** @param {string} label @param {string} hint @param {() => unknown} action */
 const entry = (label, hint, action) => el('li', button(label, action, '.quiet'), hint && el('small', hint));
 
 function offerSeveralDevices() {
-  formDialog('One device at a time', el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),
-    'Allow several devices', allowSeveralDevices);
+  formDialog(
+    'One device at a time',
+    el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),
+    'Allow several devices',
+    allowSeveralDevices,
+  );
 }
 
 export async function allowSeveralDevices() {
   if (!state.me.admin) {
-    return dialog('One device at a time', el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'),
-      el('pre', 'parleyd set login-policy multi --data DIR'));
+    return dialog(
+      'One device at a time',
+      el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'),
+      el('pre', 'parleyd set login-policy multi --data DIR'),
+    );
   }
   const stillShown = thisDialog();
   await run({ set: { name: 'login-policy', value: 'multi' } }); // after a sign-in, the page is not online yet
@@ -77,13 +113,29 @@ function showPart(title, loader, show) {
 
 async function showBlocked() {
   const { names } = (await askNow({ listBlocked: {} })).page;
-  dialog('Blocked people', el('p.hint', names.length ? 'To unblock somebody, open the conversation and its Details.' : 'You have blocked nobody.'),
-    el('ul.rows', names.map((name) => el('li', el('a', { href: `#/to/${name}` }, avatarOf(name), el('span.name', nameOf(name, true)))))));
+  dialog(
+    'Blocked people',
+    el(
+      'p.hint',
+      names.length ? 'To unblock somebody, open the conversation and its Details.' : 'You have blocked nobody.',
+    ),
+    el(
+      'ul.rows',
+      names.map((name) =>
+        el('li', el('a', { href: `#/to/${name}` }, avatarOf(name), el('span.name', nameOf(name, true)))),
+      ),
+    ),
+  );
 }
 
 async function changePassword() {
   const proof = await askForProof();
-  const fields = [proof.field, newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others'), endedInvites(state.me.name)];
+  const fields = [
+    proof.field,
+    newPasswordField('newPassword'),
+    checkbox('Sign out my other devices', 'others'),
+    endedInvites(state.me.name),
+  ];
   formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
     await proof.run({ passwd: { closeOthers: Boolean(others) } }, passwords);
     toast('Your password is changed.');
@@ -97,21 +149,53 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
   const isShown = thisDialog();
   const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');
   if (!isShown()) return;
-  const choice = hasErasure() && el('fieldset', el('legend', 'What you wrote'),
-    checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }), checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
-    el('small.meaning', 'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.'));
-  const fields = [why && el('p', why), el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), consequences, choice, proof.field];
-  formDialog('Delete your account?', fields, 'Delete account',
-    ({ fate, ...passwords }) => leave(proof.run(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords), goOn), '.danger');
+  const choice =
+    hasErasure() &&
+    el(
+      'fieldset',
+      el('legend', 'What you wrote'),
+      checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }),
+      checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
+      el(
+        'small.meaning',
+        'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.',
+      ),
+    );
+  const fields = [
+    why && el('p', why),
+    el(
+      'p',
+      `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`,
+    ),
+    consequences,
+    choice,
+    proof.field,
+  ];
+  formDialog(
+    'Delete your account?',
+    fields,
+    'Delete account',
+    ({ fate, ...passwords }) =>
+      leave(proof.run(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords), goOn),
+    '.danger',
+  );
 }
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.
 async function signOut() {
   const go = () => leave(Promise.race([runNow({ logout: {} }).catch(() => {}), sleep(5000)]));
   const unsent = await unsentTexts().catch(() => null);
-  if (!unsent) return confirm('Sign out?', 'This browser’s storage does not work, so it may keep copies of your last messages. Clear this site’s data to remove them.', 'Sign out', go);
+  if (!unsent)
+    return confirm(
+      'Sign out?',
+      'This browser’s storage does not work, so it may keep copies of your last messages. Clear this site’s data to remove them.',
+      'Sign out',
+      go,
+    );
   const { length } = unsent;
-  return length ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go) : go();
+  return length
+    ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go)
+    : go();
 }
 
 /**
@@ -121,7 +205,12 @@ async function signOut() {
 async function leave(command, goOn = () => location.replace('/')) {
   await Promise.race([command, ended]);
   // else the sign-in form does it
-  await Promise.race([notifying().then((loaded) => loaded.forgetDevice()).catch(() => {}), sleep(3000)]);
+  await Promise.race([
+    notifying()
+      .then((loaded) => loaded.forgetDevice())
+      .catch(() => {}),
+    sleep(3000),
+  ]);
   await request('DELETE', '/api/session');
   await forgetOutbox().catch(() => {}); // the drafts must go anyway
   forgetDrafts();

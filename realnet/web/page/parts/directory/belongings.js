@@ -10,13 +10,17 @@ import { refreshPolicy } from '../../chat/signin.js';
 const MOST_NAMES = 20;
 
 /** @param {string[]} names */
-const list = (names) => names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
+const list = (names) =>
+  names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
 
 /** tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it. @param {string} name */
 export async function tryBelongings(name) {
   if (state.hello.level < 8) return undefined;
   // for stepsElsewhere
-  const [reply] = await Promise.all([askNow({ listBelongings: { name } }).catch(() => undefined), state.online && !personOf(name)?.bot && refreshPolicy()]);
+  const [reply] = await Promise.all([
+    askNow({ listBelongings: { name } }).catch(() => undefined),
+    state.online && !personOf(name)?.bot && refreshPolicy(),
+  ]);
   return reply?.belongings;
 }
 
@@ -24,10 +28,17 @@ export async function tryBelongings(name) {
 export function stepsElsewhere(b, shutsOut) {
   const { contact, providerPage, providerName } = state.hello.policy;
   const p = personOf(b.name);
-  return p?.bot ? [] : [
-    shutsOut && providerPage && !p?.guest && `Remove ${b.name} at ${providerName || 'your provider'} too. A company account that is not linked here may get a new account if it has another name.`,
-    b.admin && contact && `People who cannot sign in are sent to “${isolated(contact)}”. If that is ${b.name}, change “Whom to ask” under Administration, Settings.`,
-  ].filter(Boolean);
+  return p?.bot
+    ? []
+    : [
+        shutsOut &&
+          providerPage &&
+          !p?.guest &&
+          `Remove ${b.name} at ${providerName || 'your provider'} too. A company account that is not linked here may get a new account if it has another name.`,
+        b.admin &&
+          contact &&
+          `People who cannot sign in are sent to “${isolated(contact)}”. If that is ${b.name}, change “Whom to ask” under Administration, Settings.`,
+      ].filter(Boolean);
 }
 
 /** @param {Received.Belongings | undefined} b @param {'demote' | 'suspend' | 'delete' | 'erase'} change */
@@ -38,12 +49,19 @@ export function renderConsequences(b, change) {
   const hooks = list(b.hooks.map((hook) => `${hook.name} in ${titleOf({ name: hook.roomName })}`));
   const rooms = list(b.rooms.filter((r) => r.owners.length === 0).map(titleOf));
   const lines = [
-    b.lastAdmin && `${who} ${is} the last administrator. Without one, warnings and reports reach nobody. Make somebody else an administrator first.`,
-    hooks && change === 'suspend' && `These webhooks stop until ${who} ${is} resumed${hasLevel8() ? ', or somebody takes them over' : ''}: ${hooks}.`,
-    hooks && deletes && b.suspended && `These webhooks end for good${hasLevel8() ? ', unless somebody takes them over first' : ''}: ${hooks}.`,
+    b.lastAdmin &&
+      `${who} ${is} the last administrator. Without one, warnings and reports reach nobody. Make somebody else an administrator first.`,
+    hooks &&
+      change === 'suspend' &&
+      `These webhooks stop until ${who} ${is} resumed${hasLevel8() ? ', or somebody takes them over' : ''}: ${hooks}.`,
+    hooks &&
+      deletes &&
+      b.suspended &&
+      `These webhooks end for good${hasLevel8() ? ', unless somebody takes them over first' : ''}: ${hooks}.`,
     hooks && change !== 'suspend' && !b.suspended && `These webhooks go on, with the same URLs: ${hooks}.`,
     rooms && change !== 'demote' && `These rooms have no other owner: ${rooms}.`,
-    b.bots.length > 0 && `${who} got the tokens of these bots, and can read and write with them until they are revoked: ${list(b.bots)}.`,
+    b.bots.length > 0 &&
+      `${who} got the tokens of these bots, and can read and write with them until they are revoked: ${list(b.bots)}.`,
     b.admin && b.otherBots.length > 0 && `It is not known who got the tokens of these bots: ${list(b.otherBots)}.`,
     b.invites.length > 0 && `This ends ${count(b.invites.length, 'invite')}.`,
     b.resetLinks > 0 && `This ends ${count(b.resetLinks, 'reset link')}.`,
@@ -51,5 +69,11 @@ export function renderConsequences(b, change) {
     change === 'erase' && b.reports > 0 && `This closes ${count(b.reports, 'open report')}.`,
     ...stepsElsewhere(b, change !== 'demote' && b.uid !== state.me.uid),
   ].filter(Boolean);
-  return lines.length > 0 && el('ul.consequences', lines.map((line) => el('li', line)));
+  return (
+    lines.length > 0 &&
+    el(
+      'ul.consequences',
+      lines.map((line) => el('li', line)),
+    )
+  );
 }

@@ -1,16 +1,42 @@
 // A person's card, and the form for one's own.
 
-import { button, closeDialog, dialog, el, field, fill, formDialog, showError, thisDialog, toast } from '../../lib/dom.js';
+import {
+  button,
+  closeDialog,
+  dialog,
+  el,
+  field,
+  fill,
+  formDialog,
+  showError,
+  thisDialog,
+  toast,
+} from '../../lib/dom.js';
 import { knowsLevel7, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
-import { absenceOf, askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf, runLevel7 } from '../../chat/people.js';
+import {
+  absenceOf,
+  askAbout,
+  avatarOf,
+  botMark,
+  isOnline,
+  oneLine,
+  onPeople,
+  personOf,
+  runLevel7,
+} from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
 import { renderLine } from '../../chat/text.js';
 import { photoField } from './photo.js';
 
 /** The parts of a profile, in the order of their bits in SetProfile.parts. */
 const PARTS = /** @type {const} */ ([
-  { name: 'displayName', label: 'Display name', most: 80, hint: 'In any script. Without one, others see your account name.' },
+  {
+    name: 'displayName',
+    label: 'Display name',
+    most: 80,
+    hint: 'In any script. Without one, others see your account name.',
+  },
   { name: 'title', label: 'Title', most: 80, hint: 'What you do here.' },
   { name: 'status', label: 'Status', most: 140, hint: 'For example: 🌴 Away until Monday' },
 ]);
@@ -29,7 +55,16 @@ export function showCard(name, back) {
   const card = el('div.profile');
   const isMe = name.toLowerCase() === state.me.name.toLowerCase();
   const message = button(isMe ? 'Notes to yourself' : 'Message', () => writeTo([name]), isMe ? '' : '.primary');
-  dialog('Profile', card, el('div.buttons', isMe && button('Edit profile', editProfile, '.primary'), message, back && button('Back', back, '.quiet')));
+  dialog(
+    'Profile',
+    card,
+    el(
+      'div.buttons',
+      isMe && button('Edit profile', editProfile, '.primary'),
+      message,
+      back && button('Back', back, '.quiet'),
+    ),
+  );
   const isShown = thisDialog();
   let isMissing = false;
   const draw = () => {
@@ -38,20 +73,40 @@ export function showCard(name, back) {
     message.hidden = isMissing && !personOf(name);
   };
   (redraw = draw)();
-  askAbout([name], askNow).then(() => {
-    isMissing = knowsLevel7();
-    draw();
-  }, (/** @type {Error} */ error) => isShown() && !personOf(name) && showError(error));
+  askAbout([name], askNow).then(
+    () => {
+      isMissing = knowsLevel7();
+      draw();
+    },
+    (/** @type {Error} */ error) => isShown() && !personOf(name) && showError(error),
+  );
 }
 
 /** @param {string} name @param {boolean} isMissing unless the directory has it: a server was asked */
 function renderCard(name, isMissing) {
   const p = personOf(name);
-  const facts = p ? [p.bot && 'A program', p.admin ? 'Administrator' : p.guest ? 'Guest' : !p.bot && 'Member', absenceOf(p) || (state.online && (isOnline(name) ? 'online' : 'away'))].filter(Boolean).join(' · ') : '';
+  const facts = p
+    ? [
+        p.bot && 'A program',
+        p.admin ? 'Administrator' : p.guest ? 'Guest' : !p.bot && 'Member',
+        absenceOf(p) || (state.online && (isOnline(name) ? 'online' : 'away')),
+      ]
+        .filter(Boolean)
+        .join(' · ')
+    : '';
   return [
     avatarOf(p?.name ?? name, true),
-    el('div', el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()), p?.title && el('p', el('bdi', p.title)),
-      el('p.hint', p ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`] : isMissing && 'Nobody whom you can see has this name.')),
+    el(
+      'div',
+      el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()),
+      p?.title && el('p', el('bdi', p.title)),
+      el(
+        'p.hint',
+        p
+          ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`]
+          : isMissing && 'Nobody whom you can see has this name.',
+      ),
+    ),
     p?.status && el('p.status', el('bdi', renderLine(p.status))),
   ];
 }
@@ -62,13 +117,36 @@ export async function editProfile() {
   await askAbout([state.me.name], askNow);
   if (!isShown()) return;
   const before = personOf(state.me.name);
-  const fields = PARTS.map(({ name, label, most, hint }) => field(label, name,
-    { value: before?.[name] ?? '', required: false, maxLength: 2 * most, autocapitalize: name === 'displayName' ? 'words' : 'sentences' }, hint));
-  formDialog('Edit profile', [photoField(), fields, el('p.hint', `Your account name stays ${state.me.name}. You sign in with it, and others mention you by it.`)], 'Save', async (values) => {
-    const [displayName, title, status] = PARTS.map(({ name }) => oneLine(values[name]));
-    const parts = PARTS.reduce((bits, { name }, i) => bits | Number(values[name] !== (before?.[name] ?? '')) << i, 0);
-    if (parts) await runLevel7({ setProfile: { parts, displayName, title, status } });
-    toast('Your profile is saved.');
-    askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
-  });
+  const fields = PARTS.map(({ name, label, most, hint }) =>
+    field(
+      label,
+      name,
+      {
+        value: before?.[name] ?? '',
+        required: false,
+        maxLength: 2 * most,
+        autocapitalize: name === 'displayName' ? 'words' : 'sentences',
+      },
+      hint,
+    ),
+  );
+  formDialog(
+    'Edit profile',
+    [
+      photoField(),
+      fields,
+      el('p.hint', `Your account name stays ${state.me.name}. You sign in with it, and others mention you by it.`),
+    ],
+    'Save',
+    async (values) => {
+      const [displayName, title, status] = PARTS.map(({ name }) => oneLine(values[name]));
+      const parts = PARTS.reduce(
+        (bits, { name }, i) => bits | (Number(values[name] !== (before?.[name] ?? '')) << i),
+        0,
+      );
+      if (parts) await runLevel7({ setProfile: { parts, displayName, title, status } });
+      toast('Your profile is saved.');
+      askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
+    },
+  );
 }

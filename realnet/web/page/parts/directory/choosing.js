@@ -10,10 +10,14 @@ import { PeopleList, renderPerson } from './list.js';
 const MAX_OTHERS = 8;
 
 /** The id lets a row keep the focus when it is drawn anew. @param {string} name @param {() => unknown} action */
-const personButton = (name, action) => Object.assign(button(renderPerson(name), action, '.quiet'), { id: `person-${name}` });
+const personButton = (name, action) =>
+  Object.assign(button(renderPerson(name), action, '.quiet'), { id: `person-${name}` });
 
 export function showDirectory() {
-  const list = new PeopleList({ label: 'Find by name, title or role', row: (name) => personButton(name, () => showCard(name, () => back(name))) });
+  const list = new PeopleList({
+    label: 'Find by name, title or role',
+    row: (name) => personButton(name, () => showCard(name, () => back(name))),
+  });
   const show = () => dialog('Directory', list.field, list.element);
   /** @param {string} name */
   function back(name) {
@@ -41,12 +45,24 @@ export function chooseRecipients() {
   const bar = el('div.chosen', chips, go);
   const isOther = (/** @type {string} */ name) => name !== state.me.name;
   const list = new PeopleList({
-    label: 'Name', recentFirst: true, stateOf: (name) => chosen.has(name), leaveOut: (name) => chosen.size > 0 && !isOther(name),
+    label: 'Name',
+    recentFirst: true,
+    stateOf: (name) => chosen.has(name),
+    leaveOut: (name) => chosen.size > 0 && !isOther(name),
     row: (name) => [
       personButton(name, () => (chosen.size > 0 ? toggle(name) : writeTo([name]))),
-      knowsLevel7() && isOther(name) && el('label.tick', el('input', {
-        type: 'checkbox', id: `tick-${name}`, checked: chosen.has(name), ariaLabel: `Write to ${labelOf(name)} in a group`, onclick: () => toggle(name),
-      })),
+      knowsLevel7() &&
+        isOther(name) &&
+        el(
+          'label.tick',
+          el('input', {
+            type: 'checkbox',
+            id: `tick-${name}`,
+            checked: chosen.has(name),
+            ariaLabel: `Write to ${labelOf(name)} in a group`,
+            onclick: () => toggle(name),
+          }),
+        ),
     ],
   });
 
@@ -66,7 +82,18 @@ export function chooseRecipients() {
   }
 
   function draw() {
-    fill(chips, [...chosen].map((name) => el('li', Object.assign(button([nameOf(name), el('span', '×')], () => toggle(name)), { ariaLabel: `Leave out ${labelOf(name)}` }))));
+    fill(
+      chips,
+      [...chosen].map((name) =>
+        el(
+          'li',
+          Object.assign(
+            button([nameOf(name), el('span', '×')], () => toggle(name)),
+            { ariaLabel: `Leave out ${labelOf(name)}` },
+          ),
+        ),
+      ),
+    );
     fill(go, chosen.size > 1 ? `Write to these ${chosen.size}` : 'Write');
     bar.hidden = chosen.size === 0;
     chips.scrollTop = chips.scrollHeight;
@@ -84,14 +111,20 @@ export function chooseRecipients() {
     event.preventDefault();
     tickFirst();
   });
-  list.field.addEventListener('keydown', (event) => {
-    const last = [...chosen].at(-1);
-    if (!last || list.input.value || event.repeat || !['Enter', 'Backspace'].includes(event.key)) return;
-    event.preventDefault();
-    if (event.key === 'Enter') go.click();
-    else toggle(last);
-  }, true);
-  list.field.append(el('small', knowsLevel7() && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`));
+  list.field.addEventListener(
+    'keydown',
+    (event) => {
+      const last = [...chosen].at(-1);
+      if (!last || list.input.value || event.repeat || !['Enter', 'Backspace'].includes(event.key)) return;
+      event.preventDefault();
+      if (event.key === 'Enter') go.click();
+      else toggle(last);
+    },
+    true,
+  );
+  list.field.append(
+    el('small', knowsLevel7() && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`),
+  );
   dialog('Write to somebody', list.field, bar, list.element);
   draw();
   list.start();

@@ -27,8 +27,11 @@ const bare = (typed) => typed.trim().replace(/^@/, '');
 
 export function leaveRooms() {
   const fields = [
-    el('p.hint', `You stay in the rooms in which you have written${hasLevel8() ? ', and in groups' : ''}. `
-      + 'To get back into a private room you need a new invitation, which may not bring its history back.'),
+    el(
+      'p.hint',
+      `You stay in the rooms in which you have written${hasLevel8() ? ', and in groups' : ''}. ` +
+        'To get back into a private room you need a new invitation, which may not bring its history back.',
+    ),
     field('Added by', 'name', { maxLength: 33, required: false }, 'Without a name, you leave the archived rooms.'),
   ];
   formDialog('Leave many rooms', fields, 'Leave', async ({ name }) => {
@@ -39,14 +42,23 @@ export function leaveRooms() {
 
 export function cleanRooms() {
   const fields = [
-    el('p.hint', 'People whom the account has added, and who have written nothing there, are taken out. ',
-      hasLevel8() ? 'Private rooms keep their members, and groups stay open. For a colleague who leaves, use Offboard under Accounts.' : 'This cannot be undone.'),
+    el(
+      'p.hint',
+      'People whom the account has added, and who have written nothing there, are taken out. ',
+      hasLevel8()
+        ? 'Private rooms keep their members, and groups stay open. For a colleague who leaves, use Offboard under Accounts.'
+        : 'This cannot be undone.',
+    ),
     // no name would mean other rooms
     field('Created by', 'name', { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' }, 'The account may be deleted.'),
-    hasLevel8() && checkbox('It is spam: also close groups, and take people out of private rooms. They lose the history for good', 'spam'),
+    hasLevel8() &&
+      checkbox(
+        'It is spam: also close groups, and take people out of private rooms. They lose the history for good',
+        'spam',
+      ),
   ];
   formDialog('Archive all rooms of an account', fields, 'Archive', async ({ name, spam }) => {
-    const did = await repeat({ cleanRooms: { name: bare(name), ...spam ? { spam: true } : {} } });
+    const did = await repeat({ cleanRooms: { name: bare(name), ...(spam ? { spam: true } : {}) } });
     toast(`Archived ${count(did.rooms, 'room')}.`);
   });
 }

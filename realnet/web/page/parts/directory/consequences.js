@@ -10,29 +10,49 @@ import { listed } from '../../chat/text.js';
 function later(find) {
   const node = el('b', { role: 'status' });
   // the change itself reports a lost connection
-  if (state.hello.levelInForce >= 7) find().then((text) => fill(node, text), () => {});
+  if (state.hello.levelInForce >= 7)
+    find().then(
+      (text) => fill(node, text),
+      () => {},
+    );
   return node;
 }
 
 /** @param {Received.Summary} room */
-export const hiddenHistory = (room) => (room.private && !room.sharedHistory
-  ? 'New members do not see earlier messages, until an owner chooses Share history.' : '');
+export const hiddenHistory = (room) =>
+  room.private && !room.sharedHistory
+    ? 'New members do not see earlier messages, until an owner chooses Share history.'
+    : '';
 
 /** @param {Received.Summary} room */
 export function afterLeaving(room) {
   if (!room.private && !state.me.guest) return 'It disappears from your list.';
-  return ['You will not see its messages again.',
-    room.private && room.members === 1 && el('b', ' You are its last member: nobody can read it or open it again, not even an administrator.')];
+  return [
+    'You will not see its messages again.',
+    room.private &&
+      room.members === 1 &&
+      el('b', ' You are its last member: nobody can read it or open it again, not even an administrator.'),
+  ];
 }
 
 /** @param {Received.Summary} room that is to be archived */
-export const stoppedHooks = (room) => later(async () => {
-  const names = (await askNow({ listHooks: { room: { id: room.id } } })).hooks.hooks.map((hook) => hook.name);
-  return names.length ? ` That stops ${count(names.length, 'webhook')}, whose posts will be refused: ${listed(names)}.` : '';
-});
+export const stoppedHooks = (room) =>
+  later(async () => {
+    const names = (await askNow({ listHooks: { room: { id: room.id } } })).hooks.hooks.map((hook) => hook.name);
+    return names.length
+      ? ` That stops ${count(names.length, 'webhook')}, whose posts will be refused: ${listed(names)}.`
+      : '';
+  });
 
 /** @param {string} name of an account that is to get a new password */
-export const endedInvites = (name) => state.me.admin && el('p', later(async () => {
-  const { length } = (await askNow({ listInvites: {} })).invites.open.filter((invite) => invite.by === name);
-  return length ? `A new password ends ${count(length, 'open invite')} of ${name}. Whoever has not joined yet needs a new link.` : '';
-}));
+export const endedInvites = (name) =>
+  state.me.admin &&
+  el(
+    'p',
+    later(async () => {
+      const { length } = (await askNow({ listInvites: {} })).invites.open.filter((invite) => invite.by === name);
+      return length
+        ? `A new password ends ${count(length, 'open invite')} of ${name}. Whoever has not joined yet needs a new link.`
+        : '';
+    }),
+  );

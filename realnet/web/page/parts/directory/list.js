@@ -6,7 +6,15 @@ import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { joined } from '../../chat/conversations.js';
-import { avatarOf, everybody, isDirectoryShort, nameOf, onPeople, personOf, updateDirectory } from '../../chat/people.js';
+import {
+  avatarOf,
+  everybody,
+  isDirectoryShort,
+  nameOf,
+  onPeople,
+  personOf,
+  updateDirectory,
+} from '../../chat/people.js';
 import { fold, renderPlain } from '../../chat/text.js';
 
 const STEP = 50; // rows that a list shows at first, and adds for More
@@ -33,7 +41,10 @@ function fitOf(typed, name) {
 export function renderPerson(name) {
   const p = personOf(name);
   const about = (p ? [p.title, p.status] : []).filter(Boolean).map((text, i) => [i > 0 && ' · ', renderPlain(text)]);
-  return [avatarOf(name, true), el('span.about', el('span.name', nameOf(name, true)), about.length > 0 && el('small', about))];
+  return [
+    avatarOf(name, true),
+    el('span.about', el('span.name', nameOf(name, true)), about.length > 0 && el('small', about)),
+  ];
 }
 
 /**
@@ -117,7 +128,12 @@ export class PeopleList {
     const last = new Map(this.#source.recentFirst ? joined().map((c) => [c.name, c.lastIndex]) : []);
     const { compare } = new Intl.Collator();
     return [...new Set([...everybody().map((p) => p.name), ...this.#listed])]
-      .map((name) => ({ name, fit: fitOf(typed, name), shown: personOf(name)?.displayName || name, last: last.get(name) ?? 0 }))
+      .map((name) => ({
+        name,
+        fit: fitOf(typed, name),
+        shown: personOf(name)?.displayName || name,
+        last: last.get(name) ?? 0,
+      }))
       .filter(({ name, fit }) => fit >= 0 && !this.#source.leaveOut?.(name))
       .sort((a, b) => a.fit - b.fit || b.last - a.last || compare(a.shown, b.shown))
       .map(({ name }) => name);
@@ -126,12 +142,20 @@ export class PeopleList {
   draw() {
     const found = this.#found();
     const { row, stateOf } = this.#source;
-    reconcile(this.#rows, found.slice(0, this.#wanted), (name) => JSON.stringify([name, personOf(name)?.title, personOf(name)?.status, stateOf?.(name)]),
-      (name) => el('li', row(name)));
+    reconcile(
+      this.#rows,
+      found.slice(0, this.#wanted),
+      (name) => JSON.stringify([name, personOf(name)?.title, personOf(name)?.status, stateOf?.(name)]),
+      (name) => el('li', row(name)),
+    );
     this.#more.hidden = found.length <= this.#wanted;
     const none = this.typed ? 'Nobody fits that.' : 'There is nobody else.';
     const text = found.length > 0 ? count(found.length, 'person', 'people') : this.#isAnswered && none;
-    fill(this.#status, text, text && state.me.guest && `${found.length > 0 ? '.' : ''} As a guest, you see the people in your rooms.`);
+    fill(
+      this.#status,
+      text,
+      text && state.me.guest && `${found.length > 0 ? '.' : ''} As a guest, you see the people in your rooms.`,
+    );
   }
 
   #showMore() {
@@ -162,7 +186,9 @@ export class PeopleList {
     const row = control.closest('li');
     if (!row || event.altKey || !['ArrowUp', 'ArrowDown'].includes(event.key)) return;
     event.preventDefault();
-    const next = event.key === 'ArrowUp' ? row.previousElementSibling : row.nextElementSibling ?? row;
-    /** @type {HTMLElement} */ (next?.querySelector(control.localName) ?? next?.firstElementChild ?? this.input).focus();
+    const next = event.key === 'ArrowUp' ? row.previousElementSibling : (row.nextElementSibling ?? row);
+    /** @type {HTMLElement} */ (
+      next?.querySelector(control.localName) ?? next?.firstElementChild ?? this.input
+    ).focus();
   }
 }

@@ -11,10 +11,14 @@ import { drafts, signs } from '../../chat/waiting.js';
 /** @param {Received.Summary} c */
 export function listChoice(c) {
   const key = `star:${c.id}`;
-  const star = checkbox('Star: keep it at the top of my list', 'star', { checked: Boolean(choiceOf(key)), onchange: (event) => toggleChoice(key).catch((error) => {
-    inputOf(event).checked = Boolean(choiceOf(key));
-    showError(error);
-  }) });
+  const star = checkbox('Star: keep it at the top of my list', 'star', {
+    checked: Boolean(choiceOf(key)),
+    onchange: (event) =>
+      toggleChoice(key).catch((error) => {
+        inputOf(event).checked = Boolean(choiceOf(key));
+        showError(error);
+      }),
+  });
   return hasChoices() && el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => close(c)));
 }
 
@@ -25,7 +29,12 @@ function close(c) {
   const next = others.find((s) => s.listed && !s.waits) ?? others.find((s) => !s.waits) ?? others.at(0);
   closeDialog();
   if (next) goTo(linkTo(next.c.id));
-  toast(sign?.waits ? `${titleOf(c)} leaves your list once you have read all of it.`
-    : drafts.some((d) => d.conversation === c.id) ? `${titleOf(c)} stays in your list while it has a draft.` : `${titleOf(c)} is closed until it has a new message.`);
+  toast(
+    sign?.waits
+      ? `${titleOf(c)} leaves your list once you have read all of it.`
+      : drafts.some((d) => d.conversation === c.id)
+        ? `${titleOf(c)} stays in your list while it has a draft.`
+        : `${titleOf(c)} is closed until it has a new message.`,
+  );
   return choose(`closed:${c.id}`, `${(sign?.c ?? c).last}`);
 }

@@ -13,9 +13,18 @@ let upload = null;
 
 export function photoField() {
   const status = el('small', { role: 'status' });
-  const input = el('input', { type: 'file', accept: 'image/png,image/jpeg,image/gif,image/webp', hidden: true, ariaLabel: 'Photo' });
+  const input = el('input', {
+    type: 'file',
+    accept: 'image/png,image/jpeg,image/gif,image/webp',
+    hidden: true,
+    ariaLabel: 'Photo',
+  });
   const choose = button('', () => input.click());
-  const remove = button('Remove', () => change('Your photo is removed.', () => runLevel7({ setPhoto: { file: 0 } })), '.quiet');
+  const remove = button(
+    'Remove',
+    () => change('Your photo is removed.', () => runLevel7({ setPhoto: { file: 0 } })),
+    '.quiet',
+  );
 
   /** @param {string} text */
   function draw(text) {
@@ -29,7 +38,7 @@ export function photoField() {
   /** @param {string} done @param {(signal: AbortSignal) => Promise<unknown>} action */
   async function change(done, action) {
     upload?.abort();
-    const { signal } = upload = new AbortController();
+    const { signal } = (upload = new AbortController());
     clearErrors();
     try {
       await action(signal);
@@ -48,7 +57,14 @@ export function photoField() {
     if (!file) return;
     const bar = el('progress', { ariaLabel: 'Upload' });
     fill(status, 'Uploading… ', bar);
-    change('Your photo is saved.', async (signal) => (await uploading()).setPhoto(file, { signal, onprogress: (/** @type {number} */ part) => { bar.value = part; } }));
+    change('Your photo is saved.', async (signal) =>
+      (await uploading()).setPhoto(file, {
+        signal,
+        onprogress: (/** @type {number} */ part) => {
+          bar.value = part;
+        },
+      }),
+    );
   };
   draw(HINT);
   return el('div.photo', avatarOf(state.me.name), el('div', el('div.buttons', choose, remove), status), input);

@@ -15,7 +15,8 @@ const RULE = 'Up to 80 letters and digits in any script, with . _ or - between t
 /** @param {string} typed */
 export const roomName = (typed) => `#${oneLine(typed).replace(/^# ?/, '').replace(/ - | /g, '-')}`;
 
-export const roomNameField = (value = '') => field('Name', 'name', { maxLength: 161, value }, knowsLevel7() ? RULE : NAME_RULE);
+export const roomNameField = (value = '') =>
+  field('Name', 'name', { maxLength: 161, value }, knowsLevel7() ? RULE : NAME_RULE);
 
 /**
  * explainName throws a refusal of a name in better words. Servers below feature level 7 refuse a good name without saying why.
@@ -23,47 +24,72 @@ export const roomNameField = (value = '') => field('Name', 'name', { maxLength: 
  */
 export const explainName = (name) => (error) => {
   const isOfLevel7 = /^#[\p{L}\p{N}][\p{L}\p{N}._-]{0,79}$/u.test(name) && !/^#[\w.-]{1,32}$/.test(name);
-  const text = (error.code === 'E_BAD_NAME' && isOfLevel7 && `Until the servers are upgraded, a name is shorter and simpler: ${NAME_RULE}`)
-    || (error.code === 'E_NOT_ALLOWED' && name.toLowerCase() === '#general' && 'The name #general is kept for the room that newcomers join.');
+  const text =
+    (error.code === 'E_BAD_NAME' &&
+      isOfLevel7 &&
+      `Until the servers are upgraded, a name is shorter and simpler: ${NAME_RULE}`) ||
+    (error.code === 'E_NOT_ALLOWED' &&
+      name.toLowerCase() === '#general' &&
+      'The name #general is kept for the room that newcomers join.');
   throw text ? Object.assign(new Error(text), { field: 'name' }) : error;
 };
 
 /** @param {string} title @param {Child} text @param {Child} control */
-const setting = (title, text, control) => el('div.setting', el('p', el('b', title), ' ', el('span.hint', text)), control);
+const setting = (title, text, control) =>
+  el('div.setting', el('p', el('b', title), ' ', el('span.hint', text)), control);
 
 /** renderRetention tells what is in force in a conversation. @param {{retentionSec: number}} c @param {Child} [control] */
-export const renderRetention = ({ retentionSec }, control) => hasErasure()
-  && setting('Retention', retentionSec ? `Messages and files are erased after ${keptFor(retentionSec)}.` : 'Messages and files are kept without a limit.', control);
+export const renderRetention = ({ retentionSec }, control) =>
+  hasErasure() &&
+  setting(
+    'Retention',
+    retentionSec
+      ? `Messages and files are erased after ${keptFor(retentionSec)}.`
+      : 'Messages and files are kept without a limit.',
+    control,
+  );
 
 /** renderErasure has a room's retention, and for administrators what changes it or deletes the room. @param {{id: number, name: string, archived: boolean, retentionSec: number}} c */
 export function renderErasure(c) {
   /** @param {string} label @param {'chooseRetention' | 'deleteRoom'} show */
-  const offer = (label, show) => button(label, async () => {
-    const isShown = thisDialog();
-    const loaded = await administration();
-    if (isShown()) await loaded[show](c);
-  });
+  const offer = (label, show) =>
+    button(label, async () => {
+      const isShown = thisDialog();
+      const loaded = await administration();
+      if (isShown()) await loaded[show](c);
+    });
   const may = hasErasure() && state.me.admin;
   return [
     renderRetention(c, may && offer('Set retention', 'chooseRetention')),
-    may && (c.archived || c.name.toLowerCase() !== '#general') && setting('Deletion', 'Erases the room with all its messages and files.', offer('Delete room', 'deleteRoom')),
+    may &&
+      (c.archived || c.name.toLowerCase() !== '#general') &&
+      setting('Deletion', 'Erases the room with all its messages and files.', offer('Delete room', 'deleteRoom')),
   ];
 }
 
 /** renderOptions shows an option if it is on, or the user can change it. @param {Received.Summary} c @param {boolean} manages @param {() => unknown} showAgain */
 function renderOptions(c, manages, showAgain) {
   /** @param {string} label @param {'OWNERS_ONLY' | 'AUTO_JOIN'} option @param {boolean} on */
-  const change = (label, option, on) => button(label, async () => {
-    const isShown = thisDialog();
-    await runNow({ setRoomOption: { room: { id: c.id }, option: `ROOM_OPTION_${option}`, on } });
-    if (isShown()) await showAgain();
-  });
+  const change = (label, option, on) =>
+    button(label, async () => {
+      const isShown = thisDialog();
+      await runNow({ setRoomOption: { room: { id: c.id }, option: `ROOM_OPTION_${option}`, on } });
+      if (isShown()) await showAgain();
+    });
   const setsJoining = state.me.admin && !c.private && c.name.toLowerCase() !== '#general';
   return [
-    (manages || c.ownersOnly) && setting('Writing', c.ownersOnly ? 'Only owners begin messages. Others reply in threads.' : 'All members begin messages.',
-      manages && change(c.ownersOnly ? 'Allow everybody' : 'Limit to owners', 'OWNERS_ONLY', !c.ownersOnly)),
-    (setsJoining || c.autoJoin) && setting('Newcomers', c.autoJoin ? 'Every new member of the team is added.' : 'They join if they want to.',
-      setsJoining && change(c.autoJoin ? 'Stop adding' : 'Add newcomers', 'AUTO_JOIN', !c.autoJoin)),
+    (manages || c.ownersOnly) &&
+      setting(
+        'Writing',
+        c.ownersOnly ? 'Only owners begin messages. Others reply in threads.' : 'All members begin messages.',
+        manages && change(c.ownersOnly ? 'Allow everybody' : 'Limit to owners', 'OWNERS_ONLY', !c.ownersOnly),
+      ),
+    (setsJoining || c.autoJoin) &&
+      setting(
+        'Newcomers',
+        c.autoJoin ? 'Every new member of the team is added.' : 'They join if they want to.',
+        setsJoining && change(c.autoJoin ? 'Stop adding' : 'Add newcomers', 'AUTO_JOIN', !c.autoJoin),
+      ),
   ];
 }
 
@@ -76,29 +102,82 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
     if (isShown()) await showAgain();
   }
   const title = titleOf(c);
-  const rename = () => formDialog(`Rename ${title}`, [roomNameField(c.name.slice(1)), el('p.hint', 'The old name still leads here, so links and scripts keep working.')],
-    'Rename', ({ name }) => configure('RENAME', roomName(name)).catch(explainName(roomName(name))));
+  const rename = () =>
+    formDialog(
+      `Rename ${title}`,
+      [
+        roomNameField(c.name.slice(1)),
+        el('p.hint', 'The old name still leads here, so links and scripts keep working.'),
+      ],
+      'Rename',
+      ({ name }) => configure('RENAME', roomName(name)).catch(explainName(roomName(name))),
+    );
   /** @param {string} name */
-  const free = (name) => confirm(`Free ${titleOf({ name })}?`, 'Links and scripts with this name stop working, and another room can take it.', 'Free the name',
-    () => configure('FREE_NAME', name));
-  const unarchive = () => configure('UNARCHIVE').catch((error) => {
-    throw error.code === 'E_NAME_TAKEN' ? new Error(`Another room has the name ${title} now. Its owner must rename it and free that name first.`) : error;
-  });
-  const share = () => confirm('Share the history?', `All members of ${title}, also later ones${c.guests ? ' and its guests' : ''}, can read everything that was ever said in it.`, 'Share',
-    () => configure('SHARE_HISTORY'), '.primary');
-  const hide = () => confirm('Hide the history?', 'Each member, you too, can then read only what was said since they joined.', 'Hide', () => configure('HIDE_HISTORY'));
+  const free = (name) =>
+    confirm(
+      `Free ${titleOf({ name })}?`,
+      'Links and scripts with this name stop working, and another room can take it.',
+      'Free the name',
+      () => configure('FREE_NAME', name),
+    );
+  const unarchive = () =>
+    configure('UNARCHIVE').catch((error) => {
+      throw error.code === 'E_NAME_TAKEN'
+        ? new Error(`Another room has the name ${title} now. Its owner must rename it and free that name first.`)
+        : error;
+    });
+  const share = () =>
+    confirm(
+      'Share the history?',
+      `All members of ${title}, also later ones${c.guests ? ' and its guests' : ''}, can read everything that was ever said in it.`,
+      'Share',
+      () => configure('SHARE_HISTORY'),
+      '.primary',
+    );
+  const hide = () =>
+    confirm(
+      'Hide the history?',
+      'Each member, you too, can then read only what was said since they joined.',
+      'Hide',
+      () => configure('HIDE_HISTORY'),
+    );
 
   const key = c.name.toLowerCase();
   const changes = manages && !c.archived && key !== '#parley';
   return [
-    c.archived && setting('Archived', 'Nobody can write here.', manages && (members.length > 0 || !c.private) && button('Unarchive', unarchive)),
+    c.archived &&
+      setting(
+        'Archived',
+        'Nobody can write here.',
+        manages && (members.length > 0 || !c.private) && button('Unarchive', unarchive),
+      ),
     changes && key !== '#general' && setting('Name', title, button('Rename', rename)),
-    oldNames.map((name) => setting('Old name', [titleOf({ name }), ' still leads here.'],
-      changes && Object.assign(button('Free', () => free(name)), { ariaLabel: `Free ${name}` }))),
-    c.private && setting('History', c.sharedHistory ? 'Members read all of it, whenever they joined.' : 'Members read only what was said since they joined.',
-      changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share))),
+    oldNames.map((name) =>
+      setting(
+        'Old name',
+        [titleOf({ name }), ' still leads here.'],
+        changes &&
+          Object.assign(
+            button('Free', () => free(name)),
+            { ariaLabel: `Free ${name}` },
+          ),
+      ),
+    ),
+    c.private &&
+      setting(
+        'History',
+        c.sharedHistory
+          ? 'Members read all of it, whenever they joined.'
+          : 'Members read only what was said since they joined.',
+        changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share)),
+      ),
     hasLevel8() && !c.archived && renderOptions(c, changes, showAgain),
-    manages && setting('Webhooks', 'Programs post here, such as alerts or builds.', button('Manage webhooks', () => showHooks(c))),
+    manages &&
+      setting(
+        'Webhooks',
+        'Programs post here, such as alerts or builds.',
+        button('Manage webhooks', () => showHooks(c)),
+      ),
     renderErasure(c),
   ];
 }

@@ -3,7 +3,21 @@
 
 /** @import { Alerts, Conversation } from '../../chat/conversations.js' */
 /** @import { Op } from '../../chat/rooms.js' */
-import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf, load, reconcile, thisDialog } from '../../lib/dom.js';
+import {
+  $,
+  button,
+  checkbox,
+  confirm,
+  dialog,
+  el,
+  field,
+  fill,
+  formDialog,
+  inputOf,
+  load,
+  reconcile,
+  thisDialog,
+} from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { hasLevel8, isRoom, knowsLevel7, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -25,17 +39,36 @@ import { explainName, renderRetention, renderSettings, roomName, roomNameField }
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
 
 /** @param {string} name */
-const cardButton = (name) => button([avatarOf(name, true), el('span.name', nameOf(name, true))], () => showCard(name), '.quiet');
+const cardButton = (name) =>
+  button([avatarOf(name, true), el('span.name', nameOf(name, true))], () => showCard(name), '.quiet');
 
 const ROOMS_AT_ONCE = 100;
 
 /** plain leaves out case, accents, and what stands between the words of a room's name. @param {string} text */
-const plain = (text) => text.normalize('NFKD').toLowerCase().replace(/[\u0300-\u036f]/g, '').replace(/[#._-]/g, ' ');
+const plain = (text) =>
+  text
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(/[\u0300-\u036f]/g, '')
+    .replace(/[#._-]/g, ' ');
 
 /** @param {Received.Summary} c */
-const renderListed = (c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', headingOf(c)),
-  el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member'), c.guests && count(c.guests, 'guest')].filter(Boolean).join(' · '),
-    c.topic && [' · ', renderPlain(c.topic, Infinity)])));
+const renderListed = (c) =>
+  el(
+    'li',
+    el(
+      'a.stack',
+      { href: linkTo(c.id) },
+      el('b', headingOf(c)),
+      el(
+        'small',
+        [c.member && 'joined', c.private && 'private', count(c.members, 'member'), c.guests && count(c.guests, 'guest')]
+          .filter(Boolean)
+          .join(' · '),
+        c.topic && [' · ', renderPlain(c.topic, Infinity)],
+      ),
+    ),
+  );
 
 export const browseRooms = () => listRooms(false);
 
@@ -48,13 +81,25 @@ function listRooms(archived) {
   function draw() {
     const words = plain(typed).split(/\s+/);
     const hits = rooms.filter(({ text }) => words.every((word) => text.includes(word)));
-    reconcile(list, hits.slice(0, most), ({ c }) => `${c.id}`, ({ c }) => renderListed(c));
-    fill(found, rooms.length > 0 && (hits.length > 0 ? count(hits.length, 'room') : 'No room has that in its name or topic.'));
-    fill(more, hits.length > most && button('More', () => {
-      most += ROOMS_AT_ONCE;
-      draw();
-      list.querySelectorAll('a')[most - ROOMS_AT_ONCE].focus();
-    }));
+    reconcile(
+      list,
+      hits.slice(0, most),
+      ({ c }) => `${c.id}`,
+      ({ c }) => renderListed(c),
+    );
+    fill(
+      found,
+      rooms.length > 0 && (hits.length > 0 ? count(hits.length, 'room') : 'No room has that in its name or topic.'),
+    );
+    fill(
+      more,
+      hits.length > most &&
+        button('More', () => {
+          most += ROOMS_AT_ONCE;
+          draw();
+          list.querySelectorAll('a')[most - ROOMS_AT_ONCE].focus();
+        }),
+    );
   }
   const filter = field('Filter by name or topic', 'filter', {
     required: false,
@@ -68,9 +113,22 @@ function listRooms(archived) {
       list.querySelector('a')?.click();
     },
   });
-  const actions = [!state.me.guest && button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms), state.me.admin && button('Clean up', cleanRooms)];
-  const others = hasLevel8() && button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
-  dialog(archived ? 'Archived rooms' : 'Rooms', !archived && el('div.buttons', actions), filter, el('div.counted', found, others), list, more, asking);
+  const actions = [
+    !state.me.guest && button('Create a room', createRoom, '.primary'),
+    button('Leave many', leaveRooms),
+    state.me.admin && button('Clean up', cleanRooms),
+  ];
+  const others =
+    hasLevel8() && button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
+  dialog(
+    archived ? 'Archived rooms' : 'Rooms',
+    !archived && el('div.buttons', actions),
+    filter,
+    el('div.counted', found, others),
+    list,
+    more,
+    asking,
+  );
   const isShown = thisDialog();
   return load(asking, async () => {
     for (let goesOn = true; goesOn && isShown();) {
@@ -89,7 +147,9 @@ export function createRoom() {
   const fields = [roomNameField(), topicField(), checkbox('Private: only members see it', 'closed')];
   formDialog('Create a room', fields, 'Create', async ({ name, topic, closed }) => {
     const isShown = thisDialog();
-    const { result } = await changeRoom('CREATE', { name: roomName(name) }, { topic, private: Boolean(closed) }).catch(explainName(roomName(name)));
+    const { result } = await changeRoom('CREATE', { name: roomName(name) }, { topic, private: Boolean(closed) }).catch(
+      explainName(roomName(name)),
+    );
     if (result && isShown()) location.hash = linkTo(result.conversation);
   });
 }
@@ -111,12 +171,23 @@ on('counted', () => showAlerts());
 /** @param {Received.Summary} c */
 function alertChoice(c) {
   const chosen = () => alertsOf(c.id) || (isRoom(c) ? '' : 'all');
-  const offered = /** @type {Alerts[]} */ ([isRoom(c) ? [''] : [], 'all', isRoom(c) || c.group || chosen() === 'mentions' ? 'mentions' : [], 'mute'].flat());
+  const offered = /** @type {Alerts[]} */ (
+    [isRoom(c) ? [''] : [], 'all', isRoom(c) || c.group || chosen() === 'mentions' ? 'mentions' : [], 'mute'].flat()
+  );
   /** @param {Alerts} value */
-  const choose = (value) => notifying().then((loaded) => loaded.setAlerts(c.id, value)).finally(showAlerts);
+  const choose = (value) =>
+    notifying()
+      .then((loaded) => loaded.setAlerts(c.id, value))
+      .finally(showAlerts);
   const meaning = el('small.meaning');
-  const node = el('fieldset', el('legend', 'Notify and count'),
-    offered.map((value) => checkbox(ALERTS[value][0], 'alerts', { type: 'radio', value, onchange: () => choose(value) })), meaning);
+  const node = el(
+    'fieldset',
+    el('legend', 'Notify and count'),
+    offered.map((value) =>
+      checkbox(ALERTS[value][0], 'alerts', { type: 'radio', value, onchange: () => choose(value) }),
+    ),
+    meaning,
+  );
   showAlerts = () => {
     for (const input of node.querySelectorAll('input')) input.checked = input.value === chosen();
     fill(meaning, ALERTS[chosen()][1]);
@@ -142,12 +213,29 @@ function roomDetails(room) {
 /** @param {Conversation} c */
 function groupDetails(c) {
   const rest = el('div.parts');
-  const text = c.archived ? 'One of its people has gone, so this group is closed.' : 'The people of a group do not change. With other people, you begin another group.';
-  const leave = () => confirm('Leave this group?', 'You will not see its messages again.', 'Leave', () => changeRoom('LEAVE', c));
-  dialog('Group', el('p.hint', text), c.id && [alertChoice(c), renderRetention(c)], c.archived && el('div.buttons', button('Leave', leave)), rest);
+  const text = c.archived
+    ? 'One of its people has gone, so this group is closed.'
+    : 'The people of a group do not change. With other people, you begin another group.';
+  const leave = () =>
+    confirm('Leave this group?', 'You will not see its messages again.', 'Leave', () => changeRoom('LEAVE', c));
+  dialog(
+    'Group',
+    el('p.hint', text),
+    c.id && [alertChoice(c), renderRetention(c)],
+    c.archived && el('div.buttons', button('Leave', leave)),
+    rest,
+  );
   return load(rest, async () => {
-    const names = c.id ? (await askNow({ listMembers: { room: { id: c.id } } })).listing.members.map((m) => m.name) : [...othersIn(c), state.me.name];
-    return [el('h3', count(names.length, 'member')), el('ul.rows', names.map((name) => el('li', cardButton(name))))];
+    const names = c.id
+      ? (await askNow({ listMembers: { room: { id: c.id } } })).listing.members.map((m) => m.name)
+      : [...othersIn(c), state.me.name];
+    return [
+      el('h3', count(names.length, 'member')),
+      el(
+        'ul.rows',
+        names.map((name) => el('li', cardButton(name))),
+      ),
+    ];
   });
 }
 
@@ -156,7 +244,10 @@ export const hasOwner = (members) => members.some((m) => m.owner && !(m.suspende
 
 /** renderRoom shows a room's actions, settings and members. @param {Received.Listing} listing @param {() => unknown} showAgain after a change */
 export function renderRoom(listing, showAgain) {
-  const { conversations: [c], members } = listing;
+  const {
+    conversations: [c],
+    members,
+  } = listing;
   const title = titleOf(c);
   const isManager = c.owner || (state.me.admin && !hasOwner(members));
   const manages = isManager && !c.archived;
@@ -167,32 +258,85 @@ export function renderRoom(listing, showAgain) {
     if (isShown()) await showAgain();
   };
   const inside = new Set(members.map((m) => m.name));
-  const add = () => chooseOne(`Add to ${title}`, (user) => inside.has(user),
-    (user) => admit(c, user, change('INVITE', { user })), hiddenHistory(c));
-  const setTopic = () => formDialog(`Topic of ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
-  const archive = () => confirm(`Archive ${title}?`,
-    ['Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.', stoppedHooks(c)], 'Archive',
-    () => changeRoom('ARCHIVE', c));
-  const leave = () => confirm(`Leave ${title}?`, afterLeaving(c), 'Leave',
-    () => changeRoom('LEAVE', c));
+  const add = () =>
+    chooseOne(
+      `Add to ${title}`,
+      (user) => inside.has(user),
+      (user) => admit(c, user, change('INVITE', { user })),
+      hiddenHistory(c),
+    );
+  const setTopic = () =>
+    formDialog(`Topic of ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
+  const archive = () =>
+    confirm(
+      `Archive ${title}?`,
+      [
+        'Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.',
+        stoppedHooks(c),
+      ],
+      'Archive',
+      () => changeRoom('ARCHIVE', c),
+    );
+  const leave = () => confirm(`Leave ${title}?`, afterLeaving(c), 'Leave', () => changeRoom('LEAVE', c));
   /** @param {string} user */
-  const remove = (user) => confirm(`Remove ${labelOf(user)} from ${title}?`,
-    c.private && !c.sharedHistory ? `${labelOf(user)} loses all of its messages. Being added again does not bring them back.`
-      : `${labelOf(user)} ${c.private || personOf(user)?.guest ? 'cannot read the room any more' : 'can still read the room, and join it again'}.`,
-    'Remove', change('REMOVE', { user }));
+  const remove = (user) =>
+    confirm(
+      `Remove ${labelOf(user)} from ${title}?`,
+      c.private && !c.sharedHistory
+        ? `${labelOf(user)} loses all of its messages. Being added again does not bring them back.`
+        : `${labelOf(user)} ${c.private || personOf(user)?.guest ? 'cannot read the room any more' : 'can still read the room, and join it again'}.`,
+      'Remove',
+      change('REMOVE', { user }),
+    );
   /** @param {string} user */
-  const demote = (user) => (user !== state.me.name ? change('ROLE', { user })()
-    : confirm(`Stop being an owner of ${title}?`, 'Only somebody who manages the room can make you an owner again.', 'Make member', change('ROLE', { user })));
+  const demote = (user) =>
+    user !== state.me.name
+      ? change('ROLE', { user })()
+      : confirm(
+          `Stop being an owner of ${title}?`,
+          'Only somebody who manages the room can make you an owner again.',
+          'Make member',
+          change('ROLE', { user }),
+        );
   return [
-    el('div.buttons', c.member && !c.archived && !state.me.guest && button('Add people', add), manages && [button('Set topic', setTopic), button('Archive', archive)],
-      c.member && button('Leave', leave)),
+    el(
+      'div.buttons',
+      c.member && !c.archived && !state.me.guest && button('Add people', add),
+      manages && [button('Set topic', setTopic), button('Archive', archive)],
+      c.member && button('Leave', leave),
+    ),
     knowsLevel7() && renderSettings(listing, isManager && !state.me.guest, showAgain),
     el('h3', count(members.length, 'member')),
-    el('ul.rows.members', members.map((m) => el('li', cardButton(m.name), m.owner && el('small', 'owner'), manages && el('span.changes',
-      m.owner ? button('Make member', () => demote(m.name), '.quiet')
-        : button('Make owner', () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })), '.quiet'),
-      m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet')),
-    !manages && m.ownGuest && c.member && !c.archived && el('span.changes', button('Remove', () => remove(m.name), '.quiet'))))),
+    el(
+      'ul.rows.members',
+      members.map((m) =>
+        el(
+          'li',
+          cardButton(m.name),
+          m.owner && el('small', 'owner'),
+          manages &&
+            el(
+              'span.changes',
+              m.owner
+                ? button('Make member', () => demote(m.name), '.quiet')
+                : button(
+                    'Make owner',
+                    () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })),
+                    '.quiet',
+                  ),
+              m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet'),
+            ),
+          !manages &&
+            m.ownGuest &&
+            c.member &&
+            !c.archived &&
+            el(
+              'span.changes',
+              button('Remove', () => remove(m.name), '.quiet'),
+            ),
+        ),
+      ),
+    ),
   ];
 }
 
@@ -200,10 +344,19 @@ export function renderRoom(listing, showAgain) {
 function personDetails(c) {
   const rest = el('div.parts');
   const account = state.me.admin && c.partner !== state.me.uid && isWritable(c) && el('div.parts');
-  const card = personOf(c.name) && el('div.buttons', button('View profile', () => showCard(c.name)));
+  const card =
+    personOf(c.name) &&
+    el(
+      'div.buttons',
+      button('View profile', () => showCard(c.name)),
+    );
   dialog(titleOf(c), card, c.id && [alertChoice(c), renderRetention(c)], rest, account);
   if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
-  if (account) load(account, async () => [el('h3', 'As an administrator'), await (await administration()).manageAccount(c.name, c.partner)]);
+  if (account)
+    load(account, async () => [
+      el('h3', 'As an administrator'),
+      await (await administration()).manageAccount(c.name, c.partner),
+    ]);
   const isShown = thisDialog();
   return load(rest, async () => {
     const blocked = (await askNow({ listBlocked: {} })).page.names.includes(c.name);

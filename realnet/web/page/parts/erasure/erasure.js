@@ -35,7 +35,8 @@ async function dropErased() {
   const { conversations, rooms, accounts, unsendAlways } = erased;
   after = index;
   for (const c of new Set([...joined(), state.open])) {
-    if (c && rooms.includes(c.id)) emit('summary', /** @type {Received.Summary} */ ({ ...NO_CONVERSATION, id: c.id, deleted: true }), Infinity);
+    if (c && rooms.includes(c.id))
+      emit('summary', /** @type {Received.Summary} */ ({ ...NO_CONVERSATION, id: c.id, deleted: true }), Infinity);
   }
   if (state.takesBackAlways !== unsendAlways) {
     state.takesBackAlways = unsendAlways;
@@ -45,7 +46,11 @@ async function dropErased() {
   areSummariesStale = true;
   emit('erased', matcher(erased), accounts.length > 0);
   // the next refresh does it
-  askAbout(everybody().filter((p) => accounts.includes(p.uid)).map((p) => p.name)).catch(() => {});
+  askAbout(
+    everybody()
+      .filter((p) => accounts.includes(p.uid))
+      .map((p) => p.name),
+  ).catch(() => {});
 }
 
 // The summaries have the first numbers, the retention and the counts. No server pushes them for an erasure.
@@ -59,23 +64,31 @@ async function readSummaries() {
 function catchUp() {
   if (isWaiting) return;
   isWaiting = true;
-  turn = turn.then(dropErased).then(() => {
-    if (!areSummariesStale) return undefined;
-    areSummariesStale = false;
-    return readSummaries();
-  }).catch(() => {});
+  turn = turn
+    .then(dropErased)
+    .then(() => {
+      if (!areSummariesStale) return undefined;
+      areSummariesStale = false;
+      return readSummaries();
+    })
+    .catch(() => {});
 }
 
 /** tellRemoved finds out why first: members are also removed from a room that is deleted. @param {EventPush} push */
 export async function tellRemoved({ room, event }) {
   const title = titleOf({ name: room });
-  const reply = hasErasure() && await ask({ listErased: { after: event.index - 1 } }).catch(() => null);
-  toast(reply && reply.erased.rooms.includes(event.conversation) ? `${title} was deleted.` : `You were removed from ${title}.`);
+  const reply = hasErasure() && (await ask({ listErased: { after: event.index - 1 } }).catch(() => null));
+  toast(
+    reply && reply.erased.rooms.includes(event.conversation)
+      ? `${title} was deleted.`
+      : `You were removed from ${title}.`,
+  );
 }
 
 // An import deletes the empty #general, and puts another in its place. Who has the old one open gets the new one.
 function followGeneral() {
-  const general = state.open?.gone && state.open.name === '#general' && joined().find((c) => c.name === '#general' && !c.archived);
+  const general =
+    state.open?.gone && state.open.name === '#general' && joined().find((c) => c.name === '#general' && !c.archived);
   if (general) location.replace(linkTo(general.id));
 }
 

@@ -21,15 +21,24 @@ const renderSubject = (m) => el('p.quote.moderated', el('b', nameOf(m.name)), ' 
 export function report(m) {
   const fields = [
     renderSubject(m),
-    el('p', 'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. '
-      + 'An edit erases the reported text, so quote what matters. '
-      + 'The author is not told, unless they are an administrator.'),
-    field('Reason (optional)', 'reason', { required: false, maxLength: MAX_REASON, autocapitalize: 'sentences', spellcheck: true }),
+    el(
+      'p',
+      'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. ' +
+        'An edit erases the reported text, so quote what matters. ' +
+        'The author is not told, unless they are an administrator.',
+    ),
+    field('Reason (optional)', 'reason', {
+      required: false,
+      maxLength: MAX_REASON,
+      autocapitalize: 'sentences',
+      spellcheck: true,
+    }),
   ];
   formDialog('Report this message?', fields, 'Report', async (values) => {
     const reason = oneLine(values.reason);
     const bytes = utf8(reason).length;
-    if (bytes > MAX_REASON) throw Object.assign(new Error(`This reason has ${bytes} bytes. It can have ${MAX_REASON}.`), { field: 'reason' });
+    if (bytes > MAX_REASON)
+      throw Object.assign(new Error(`This reason has ${bytes} bytes. It can have ${MAX_REASON}.`), { field: 'reason' });
     await runNow({ reportMessage: { in: { id: m.conversation }, seq: m.seq, reason } }, null, aboutMessage(m));
     toast('The message is reported to the administrators.');
   });
@@ -37,8 +46,13 @@ export function report(m) {
 
 /** @param {Subject} m */
 export function remove(m) {
-  confirm('Remove this message?', 'It is erased for everybody, with its files and reactions, and readers see that you have removed it. That cannot be undone.',
-    'Remove', () => runNow({ removeMessage: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)).then(countReports));
+  confirm(
+    'Remove this message?',
+    'It is erased for everybody, with its files and reactions, and readers see that you have removed it. That cannot be undone.',
+    'Remove',
+    () =>
+      runNow({ removeMessage: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)).then(countReports),
+  );
   $('dialog').querySelector('form')?.prepend(renderSubject(m));
 }
 
@@ -50,7 +64,10 @@ let isCounted = false; // the badges are those of an administrator
 /** @param {number} open */
 export function showOpenReports(open) {
   for (const badge of [menuBadge, reportsBadge]) {
-    fill(badge, open && [el('span.unseen', ', '), `${open}`, el('span.unseen', open === 1 ? ' open report' : ' open reports')]).hidden = open === 0;
+    fill(
+      badge,
+      open && [el('span.unseen', ', '), `${open}`, el('span.unseen', open === 1 ? ' open report' : ' open reports')],
+    ).hidden = open === 0;
   }
   $('open-menu').classList.toggle('reported', open > 0);
 }
@@ -59,7 +76,11 @@ export function showOpenReports(open) {
 function countReports() {
   isCounted = state.me.admin && hasErasure();
   if (!isCounted) showOpenReports(0);
-  else if (state.online) ask({ listReports: { after: Number.MAX_SAFE_INTEGER } }).then(({ reports }) => showOpenReports(reports.open), () => {});
+  else if (state.online)
+    ask({ listReports: { after: Number.MAX_SAFE_INTEGER } }).then(
+      ({ reports }) => showOpenReports(reports.open),
+      () => {},
+    );
 }
 
 on('listed', countReports);

@@ -32,10 +32,15 @@ async function read(conversation, seq, limit) {
 }
 
 /** @param {(r: Receipt) => unknown} isErased */
-const dropReceipts = (isErased) => receipts.some(isErased) && update((box) => { box.receipts = box.receipts.filter((r) => !isErased(r)); });
+const dropReceipts = (isErased) =>
+  receipts.some(isErased) &&
+  update((box) => {
+    box.receipts = box.receipts.filter((r) => !isErased(r));
+  });
 
 /** isReplaced says that m is the message of a receipt, and has another text by now. @param {Receipt} r @param {Message} m */
-const isReplaced = (r, m) => m.edited > r.index && (r.seq ? r.conversation === m.conversation && r.seq === m.seq : r.index === m.index);
+const isReplaced = (r, m) =>
+  m.edited > r.index && (r.seq ? r.conversation === m.conversation && r.seq === m.seq : r.index === m.index);
 
 /**
  * checkReceipts leaves a receipt whose message was lost in a restore or a rollback: the outbox offers that text again.
@@ -51,13 +56,16 @@ async function checkReceipts(only) {
     const find = () => page.find((m) => m.conversation === conversation && m.seq === seq);
     if (!find()) [page] = await Promise.all([read(conversation, seq, PAGE), sleep(PAUSE_MS)]);
     const m = find();
-    if ((!m || m.edited > index) && await hasSurvived({ epoch, index, check })) await dropReceipts((r) => r.id === id);
+    if ((!m || m.edited > index) && (await hasSurvived({ epoch, index, check })))
+      await dropReceipts((r) => r.id === id);
   }
 }
 
 /** targets gives what the stored drafts name, by the name that it is stored under. @returns {[string, Omit<Draft, 'text'>][]} */
 function targets() {
-  const names = Object.keys(localStorage).filter((key) => key.startsWith(`${accountKey()}/target `)).map((key) => key.slice(accountKey().length + 1));
+  const names = Object.keys(localStorage)
+    .filter((key) => key.startsWith(`${accountKey()}/target `))
+    .map((key) => key.slice(accountKey().length + 1));
   return names.map((name) => [name, JSON.parse(stored(name) || '{}')]);
 }
 
@@ -67,16 +75,20 @@ function targets() {
  * @param {Message} old @param {Message | undefined} today
  */
 function revise(old, today) {
-  const isStale = (/** @type {Message | undefined} */ m) => m?.index === old.index && m.seq === old.seq && m.body && m.body !== today?.body;
+  const isStale = (/** @type {Message | undefined} */ m) =>
+    m?.index === old.index && m.seq === old.seq && m.body && m.body !== today?.body;
   const copy = today?.body ? today : { ...old, body: '', files: [], activity: undefined };
   for (const [name, { replyTo, edit, ...rest }] of targets()) {
     if (!isStale(replyTo) && !isStale(edit?.message)) continue;
     const isUntouched = edit?.text === textOf(edit?.message ?? copy);
-    store(name, JSON.stringify({
-      ...rest,
-      replyTo: isStale(replyTo) ? copy : replyTo,
-      edit: edit && isStale(edit.message) ? { message: copy, text: isUntouched ? textOf(copy) : edit.text } : edit,
-    }));
+    store(
+      name,
+      JSON.stringify({
+        ...rest,
+        replyTo: isStale(replyTo) ? copy : replyTo,
+        edit: edit && isStale(edit.message) ? { message: copy, text: isUntouched ? textOf(copy) : edit.text } : edit,
+      }),
+    );
     for (const composer of [panes.composer, panes.thread?.composer]) composer?.load();
   }
 }
@@ -94,10 +106,14 @@ function checkAll() {
   if (!hasErasure()) return;
   const isDue = performance.now() - checkedAt > RECHECK_MS;
   if (isDue) checkedAt = performance.now();
-  Promise.all([checkTargets(), isDue && checkReceipts()]).catch(() => { checkedAt = -Infinity; });
+  Promise.all([checkTargets(), isDue && checkReceipts()]).catch(() => {
+    checkedAt = -Infinity;
+  });
 }
 
-on('outbox', (box) => { receipts = box.receipts; });
+on('outbox', (box) => {
+  receipts = box.receipts;
+});
 on('listed', checkAll);
 
 on('erased', (isErased) => {
@@ -111,7 +127,10 @@ on('push', (push) => {
     dropReceipts((r) => isReplaced(r, m));
     revise(m, m);
   }
-  if (push.event.kind === 'EVENT_KIND_CATCH_UP' && hasErasure()) checkReceipts(push.event.conversation).catch(() => { checkedAt = -Infinity; });
+  if (push.event.kind === 'EVENT_KIND_CATCH_UP' && hasErasure())
+    checkReceipts(push.event.conversation).catch(() => {
+      checkedAt = -Infinity;
+    });
 });
 
 checkAll();

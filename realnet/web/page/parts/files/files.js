@@ -61,7 +61,9 @@ function showFile(box, f, m, id) {
     const isSelected = box.closest('article')?.contains(document.activeElement) ?? true;
     /** @type {NodeListOf<HTMLElement>} */
     const controls = fill(box, content).querySelectorAll('a, button, audio, video');
-    controls.forEach((node, i) => Object.assign(node, { id: `${id}-${i}`, tabIndex: isSelected ? 0 : -1 }).classList.add('roving'));
+    controls.forEach((node, i) =>
+      Object.assign(node, { id: `${id}-${i}`, tabIndex: isSelected ? 0 : -1 }).classList.add('roving'),
+    );
     if (hadFocus) (controls[0] ?? box.closest('article'))?.focus({ preventScroll: true });
   }
   function retry() {
@@ -80,7 +82,13 @@ function showFile(box, f, m, id) {
   function showPicture(path) {
     const isLast = path === f.key || Math.max(f.width, f.height) <= PREVIEW_PX;
     const image = el('img', { alt: f.name, loading: 'lazy', decoding: 'async' });
-    show(pictureButton(f, m, loadInto(image, path, (code) => (code || isLast ? failed(code) : showPicture(f.key)))));
+    show(
+      pictureButton(
+        f,
+        m,
+        loadInto(image, path, (code) => (code || isLast ? failed(code) : showPicture(f.key))),
+      ),
+    );
   }
   if (f.lost) show(renderMissing(f, 'E_FILE_LOST'));
   else if (kind === 'other') show(renderCard(f, whyNoPicture(f)));
@@ -115,27 +123,48 @@ function renderPlayer(f, kind) {
   player.toggleAttribute('playsinline', kind === 'video');
   player.onclick = (event) => event.stopPropagation(); // on a phone, a tap on a message opens its actions
   player.onplay = () => {
-    for (const other of /** @type {NodeListOf<HTMLMediaElement>} */ (document.querySelectorAll('audio, video'))) if (other !== player) other.pause();
+    for (const other of /** @type {NodeListOf<HTMLMediaElement>} */ (document.querySelectorAll('audio, video')))
+      if (other !== player) other.pause();
   };
   inSight.observe(player);
   return player;
 }
 
 /** factsOf repeats the end of the name, which a long one loses. @param {Received.File} f */
-const factsOf = (f) => [f.name.match(/.\.([a-z0-9]{1,8})$/i)?.[1].toUpperCase(), size(f.size)].filter(Boolean).join(' · ');
+const factsOf = (f) =>
+  [f.name.match(/.\.([a-z0-9]{1,8})$/i)?.[1].toUpperCase(), size(f.size)].filter(Boolean).join(' · ');
 
 /** @param {Received.File} f @param {keyof typeof ICONS} kind @param {Child} facts */
-const describe = (f, kind, facts) => [el('span.file-icon', icon(ICONS[kind])), el('span.file-words', el('b', { title: f.name }, el('bdi', f.name)), ' ', el('small', facts))];
+const describe = (f, kind, facts) => [
+  el('span.file-icon', icon(ICONS[kind])),
+  el('span.file-words', el('b', { title: f.name }, el('bdi', f.name)), ' ', el('small', facts)),
+];
 
 /** @param {Received.File} f */
 const iconOf = (f) => /** @type {keyof typeof ICONS} */ (f.type.startsWith('image/') ? 'picture' : kindOf(f));
 
 /** @param {Received.File} f */
-const renderCard = (f, note = '') => Object.assign(
-  downloadLink(f, el('span.unseen', 'Download '), describe(f, iconOf(f), note ? `${size(f.size)} · ${note}` : factsOf(f)), icon(DOWNLOAD)), { className: 'file' });
+const renderCard = (f, note = '') =>
+  Object.assign(
+    downloadLink(
+      f,
+      el('span.unseen', 'Download '),
+      describe(f, iconOf(f), note ? `${size(f.size)} · ${note}` : factsOf(f)),
+      icon(DOWNLOAD),
+    ),
+    { className: 'file' },
+  );
 
 /** @param {Received.File} f @param {string} code */
-const renderMissing = (f, code) => el('div.file.missing', describe(f, 'problem', code === 'E_FILE_LOST' ? 'Lost: no server has this file' : 'This file is no longer available'));
+const renderMissing = (f, code) =>
+  el(
+    'div.file.missing',
+    describe(
+      f,
+      'problem',
+      code === 'E_FILE_LOST' ? 'Lost: no server has this file' : 'This file is no longer available',
+    ),
+  );
 
 /**
  * renderListed is a row in the list of a conversation's files.
@@ -144,8 +173,16 @@ const renderMissing = (f, code) => el('div.file.missing', describe(f, 'problem',
 export function renderListed(f, link, origin) {
   const [tile, words] = describe(f, f.lost ? 'problem' : iconOf(f), [f.lost ? 'Lost' : size(f.size), ' · ', origin]);
   if (kindOf(f) === 'picture') cover(tile, `${f.key}/preview?square`);
-  return el('li', el(f.lost ? 'a.file.missing' : 'a.file', link, tile, words),
-    !f.lost && Object.assign(downloadLink(f, icon(DOWNLOAD)), { className: 'file-action', ariaLabel: `Download ${f.name}`, title: 'Download' }));
+  return el(
+    'li',
+    el(f.lost ? 'a.file.missing' : 'a.file', link, tile, words),
+    !f.lost &&
+      Object.assign(downloadLink(f, icon(DOWNLOAD)), {
+        className: 'file-action',
+        ariaLabel: `Download ${f.name}`,
+        title: 'Download',
+      }),
+  );
 }
 
 /** showPhoto covers the letter of an avatar. @param {HTMLElement} avatar @param {string} key */
@@ -172,7 +209,10 @@ function evictAll(isErased) {
 }
 
 on('erased', evictAll);
-on('push', ({ message: gone }) => gone?.unsent && evictAll((m) => m.conversation === gone.conversation && m.seq === gone.seq));
+on(
+  'push',
+  ({ message: gone }) => gone?.unsent && evictAll((m) => m.conversation === gone.conversation && m.seq === gone.seq),
+);
 
 on('online', () => {
   const due = [...retries];

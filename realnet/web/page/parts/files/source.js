@@ -28,7 +28,8 @@ let leaving = null;
 /** @type {Record<string, string | undefined>} */
 const TEXTS = {
   E_FILE_LOST: 'This file is lost: no server has a copy. An operator may find one in a backup.',
-  E_NO_SUCH_FILE: 'This file is no longer available. Its message was taken back or erased, or you may not see it any more.',
+  E_NO_SUCH_FILE:
+    'This file is no longer available. Its message was taken back or erased, or you may not see it any more.',
   E_BUCKET: 'The servers cannot reach the bucket that has this file. Try again later.',
   E_OFFLINE: 'No server answers, so the file cannot be loaded. Try again later.',
 };
@@ -37,7 +38,11 @@ const TEXTS = {
 export class Unavailable extends Error {
   /** @param {{code: string, why?: string}} refusal */
   constructor(refusal) {
-    super(refusal.code === 'E_BUCKET' && refusal.why ? `${TEXTS.E_BUCKET} (${refusal.why})` : TEXTS[refusal.code] ?? explain(refusal.code, refusal));
+    super(
+      refusal.code === 'E_BUCKET' && refusal.why
+        ? `${TEXTS.E_BUCKET} (${refusal.why})`
+        : (TEXTS[refusal.code] ?? explain(refusal.code, refusal)),
+    );
     this.code = refusal.code;
   }
 }
@@ -74,7 +79,10 @@ async function reach(path) {
     const refusal = await ask(url);
     if (!refusal) return url;
     if (isFinal(refusal.code) || refusal.code === 'E_BUCKET' || attempt === ATTEMPTS) throw new Unavailable(refusal);
-    if (urlOf(path) === url && refusal.status !== 429) await (leaving ??= findServer(true).finally(() => { leaving = null; }));
+    if (urlOf(path) === url && refusal.status !== 429)
+      await (leaving ??= findServer(true).finally(() => {
+        leaving = null;
+      }));
     if (urlOf(path) === url) await sleep(1000 * attempt); // a proxy may choose another server by then
   }
 }
@@ -117,7 +125,9 @@ const mustShare = () => Reflect.get(navigator, 'standalone') && 'share' in navig
 /** @param {string} href @param {Received.File} f */
 async function download(href, { name, type }) {
   if (!mustShare()) return el('a', { href, download: name }).click();
-  const blob = await fetch(href, { credentials: 'include', cache: 'no-store' }).then((answer) => (answer.ok ? answer.blob() : null)).catch(() => null);
+  const blob = await fetch(href, { credentials: 'include', cache: 'no-store' })
+    .then((answer) => (answer.ok ? answer.blob() : null))
+    .catch(() => null);
   if (!blob) throw new Unavailable({ code: 'E_OFFLINE' });
   await saveFile(new File([blob], name, { type }));
 }
@@ -125,9 +135,11 @@ async function download(href, { name, type }) {
 /** saveFile gives the user a file that the page has in memory. @param {File} file */
 export async function saveFile(file) {
   if (mustShare()) {
-    const share = () => navigator.share({ files: [file] }).catch((/** @type {Error} */ error) => {
-      if (error.name !== 'AbortError') throw new Error('This device cannot save the file from here. Open Parley in Safari, and download it there.');
-    });
+    const share = () =>
+      navigator.share({ files: [file] }).catch((/** @type {Error} */ error) => {
+        if (error.name !== 'AbortError')
+          throw new Error('This device cannot save the file from here. Open Parley in Safari, and download it there.');
+      });
     // a tap counts only for a moment
     return share().catch(() => confirm('The file is ready', el('bdi', file.name), 'Save or share', share, '.primary'));
   }
@@ -144,12 +156,18 @@ export function downloadLink(f, ...content) {
   const path = `${f.key}?download`;
   const link = el('a', { href: urlOf(path), download: f.name }, content);
   // for the browser's own menu
-  link.onpointerenter = link.onfocus = () => { link.href = urlOf(path); };
+  link.onpointerenter = link.onfocus = () => {
+    link.href = urlOf(path);
+  };
   link.onclick = async (event) => {
     event.preventDefault();
     if (link.ariaBusy) return;
     link.ariaBusy = 'true';
-    await reach(path).then((url) => download(url, f)).finally(() => { link.ariaBusy = null; });
+    await reach(path)
+      .then((url) => download(url, f))
+      .finally(() => {
+        link.ariaBusy = null;
+      });
   };
   return link;
 }

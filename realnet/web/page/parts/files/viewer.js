@@ -1,7 +1,18 @@
 // The large view of a picture. It goes through all pictures of the timeline from which it was opened.
 
 /** @import { Shared } from '../../chat/attachments.js' */
-import { $, clearErrors, closeDialog, dialog, el, fill, icon, showError, theDialog, thisDialog } from '../../lib/dom.js';
+import {
+  $,
+  clearErrors,
+  closeDialog,
+  dialog,
+  el,
+  fill,
+  icon,
+  showError,
+  theDialog,
+  thisDialog,
+} from '../../lib/dom.js';
 import { size } from '../../lib/numbers.js';
 import { on } from '../../lib/state.js';
 import { pushedMessage } from '../../chat/conversations.js';
@@ -25,14 +36,18 @@ export function pictureButton(f, m, preview) {
   const node = el('button.file-picture', { title: f.name, ariaLabel: f.name, ariaHasPopup: 'dialog' }, preview);
   pictures.set(node, picture);
   node.onclick = () => {
-    const all = [...node.closest('.scroller')?.querySelectorAll('.file-picture') ?? [node]];
-    viewer = new Viewer(all.flatMap((other) => pictures.get(other) ?? []), picture);
+    const all = [...(node.closest('.scroller')?.querySelectorAll('.file-picture') ?? [node])];
+    viewer = new Viewer(
+      all.flatMap((other) => pictures.get(other) ?? []),
+      picture,
+    );
   };
   return node;
 }
 
 /** @param {string} label @param {string} lines @param {() => unknown} onclick */
-const control = (label, lines, onclick) => el('button.file-action', { ariaLabel: label, title: label, onclick }, icon(lines));
+const control = (label, lines, onclick) =>
+  el('button.file-action', { ariaLabel: label, title: label, onclick }, icon(lines));
 
 class Viewer {
   #stage = el('section.stage', { tabIndex: 0, ariaLabel: 'Picture' }); // the keys scroll it while it is enlarged
@@ -50,9 +65,18 @@ class Viewer {
   constructor(all, first) {
     this.#all = all;
     this.#shown = first;
-    dialog('', el('div.viewer', this.#facts, this.#stage, el('div.tools', this.#zoom, el('span.steps', this.#previous, this.#position, this.#next), this.#download)));
+    dialog(
+      '',
+      el(
+        'div.viewer',
+        this.#facts,
+        this.#stage,
+        el('div.tools', this.#zoom, el('span.steps', this.#previous, this.#position, this.#next), this.#download),
+      ),
+    );
     this.#isOpen = thisDialog();
-    this.#stage.onclick = (event) => (event.target === this.#stage ? closeDialog() : this.#setZoom(!this.#isZoomed(), event));
+    this.#stage.onclick = (event) =>
+      event.target === this.#stage ? closeDialog() : this.#setZoom(!this.#isZoomed(), event);
     this.#listenForSwipes();
     this.#show(first);
   }
@@ -61,19 +85,36 @@ class Viewer {
 
   /** @param {Picture} picture */
   #show(picture) {
-    const { f, m } = this.#shown = picture;
+    const { f, m } = (this.#shown = picture);
     const shape = { width: f.width, height: f.height, draggable: false };
     const preview = el('img', { ...shape, alt: '' });
     const image = el('img', { ...shape, alt: f.name, onload: () => preview.remove() });
     loadInto(preview, `${f.key}/preview`, () => preview.remove());
-    loadInto(image, f.key,
-      (code) => image.isConnected && this.#isOpen() && showError(code ? new Unavailable({ code }) : new Error('This browser cannot show the picture. You can download it.')));
+    loadInto(
+      image,
+      f.key,
+      (code) =>
+        image.isConnected &&
+        this.#isOpen() &&
+        showError(
+          code ? new Unavailable({ code }) : new Error('This browser cannot show the picture. You can download it.'),
+        ),
+    );
     clearErrors();
     fill($('dialog-title'), el('bdi', f.name));
-    fill(this.#facts, nameOf(m.name), ` · ${dateAndTime(m.date)} · ${size(f.size)}`, el('span', ` · ${f.width} × ${f.height}`));
+    fill(
+      this.#facts,
+      nameOf(m.name),
+      ` · ${dateAndTime(m.date)} · ${size(f.size)}`,
+      el('span', ` · ${f.width} × ${f.height}`),
+    );
     fill(this.#stage, preview, image).style.cssText = `--w:${f.width}px;--ratio:${f.width / f.height}`;
     const hadFocus = this.#download.contains(document.activeElement);
-    const link = Object.assign(downloadLink(f, icon(DOWNLOAD)), { className: 'file-action', ariaLabel: 'Download', title: 'Download' });
+    const link = Object.assign(downloadLink(f, icon(DOWNLOAD)), {
+      className: 'file-action',
+      ariaLabel: 'Download',
+      title: 'Download',
+    });
     fill(this.#download, link);
     if (hadFocus) link.focus();
     this.#setZoom(false);
@@ -102,7 +143,10 @@ class Viewer {
     const { left, top } = stage.getBoundingClientRect();
     const [x, y] = at ? [at.clientX - left, at.clientY - top] : [stage.clientWidth / 2, stage.clientHeight / 2];
     const scale = Math.min(1, stage.clientWidth / width, stage.clientHeight / height);
-    const [toLeft, toTop] = [width / 2 + (x - stage.clientWidth / 2) / scale - x, height / 2 + (y - stage.clientHeight / 2) / scale - y];
+    const [toLeft, toTop] = [
+      width / 2 + (x - stage.clientWidth / 2) / scale - x,
+      height / 2 + (y - stage.clientHeight / 2) / scale - y,
+    ];
     this.#zoom.ariaPressed = `${stage.classList.toggle('zoomed', zoomed)}`;
     stage.scrollTo(toLeft, toTop);
   }
@@ -111,7 +155,9 @@ class Viewer {
   #listenForSwipes() {
     /** @type {PointerEvent | null} */
     let from = null;
-    this.#stage.onpointerdown = (event) => { from = event.pointerType !== 'mouse' && event.isPrimary ? event : null; };
+    this.#stage.onpointerdown = (event) => {
+      from = event.pointerType !== 'mouse' && event.isPrimary ? event : null;
+    };
     this.#stage.onpointerup = (to) => {
       if (!from || this.#isZoomed() || (visualViewport?.scale ?? 1) > 1.01) return;
       const [dx, dy] = [to.clientX - from.clientX, to.clientY - from.clientY];

@@ -27,7 +27,13 @@ function begunIn({ value, selectionStart, selectionEnd }) {
   const before = value.slice(0, selectionEnd);
   const line = before.split(/```|\n/).at(-1) ?? '';
   const begun = line.slice(-200).match(BEGUN)?.[0] ?? displayNameIn(line.slice(-200));
-  if (!begun || selectionStart !== selectionEnd || endsInCode(before) || /:\/\/|\bwww\./i.test(line.split(/\s/).at(-1) ?? '')) return null;
+  if (
+    !begun ||
+    selectionStart !== selectionEnd ||
+    endsInCode(before) ||
+    /:\/\/|\bwww\./i.test(line.split(/\s/).at(-1) ?? '')
+  )
+    return null;
   return { sign: begun[0].normalize('NFKC'), part: begun.slice(1), start: selectionEnd - begun.length };
 }
 
@@ -54,7 +60,9 @@ export class Suggestions {
       this.#isComposing = /** @type {InputEvent} */ (event).isComposing;
       this.#open();
     });
-    input.addEventListener('compositionend', () => { this.#isComposing = false; });
+    input.addEventListener('compositionend', () => {
+      this.#isComposing = false;
+    });
     // the Enter of an on-screen keyboard
     input.addEventListener('beforeinput', (event) => {
       if (event.inputType === 'insertLineBreak' && event.cancelable && this.#enter()) event.preventDefault();
@@ -128,9 +136,9 @@ export class Suggestions {
     this.#begun = begun;
     this.#dismissed = -1;
     if (begun.sign === ':') return this.#showEmoji(begun.part);
-    const directory = this.#directory ??= new Directory(() => {
+    const directory = (this.#directory ??= new Directory(() => {
       if (this.#begun) this.#update();
-    });
+    }));
     const names = begun.sign === '@' ? directory.people(begun.part, this.#conversation()) : directory.rooms(begun.part);
     const exact = names.find((n) => n.fit === EXACT);
     const shown = names.filter((n, i) => n === exact || i < (exact && names.indexOf(exact) >= ROWS ? ROWS - 1 : ROWS));
@@ -145,12 +153,20 @@ export class Suggestions {
   #showEmoji(part) {
     const name = part.normalize('NFKC').toLowerCase();
     /** @type {Promise<void>} */
-    const finding = this.#findingEmoji = (name ? findEmoji(name, ROWS) : usualEmoji()).then((found) => {
+    const finding = (this.#findingEmoji = (name ? findEmoji(name, ROWS) : usualEmoji()).then((found) => {
       if (this.#findingEmoji !== finding) return;
       this.#findingEmoji = null;
-      const options = found.map((e) => ({ text: `:${e.name}:`, label: `:${e.name}:`, icon: () => el('span.picture', e.emoji) }));
-      this.#show('Emoji', options, name.length > 1 && found.some((e) => e.name.startsWith(name)) ? options[0] : undefined);
-    });
+      const options = found.map((e) => ({
+        text: `:${e.name}:`,
+        label: `:${e.name}:`,
+        icon: () => el('span.picture', e.emoji),
+      }));
+      this.#show(
+        'Emoji',
+        options,
+        name.length > 1 && found.some((e) => e.name.startsWith(name)) ? options[0] : undefined,
+      );
+    }));
   }
 
   /** @param {string} name @param {Option[]} options @param {Option} [usual] */
@@ -170,10 +186,19 @@ export class Suggestions {
   }
 }
 
-const usualEmoji = async () => (await Promise.all(['+1', 'smile', 'joy', 'heart', 'tada', 'eyes', 'pray', 'white_check_mark'].map((name) => findEmoji(name, 1)))).flat();
+const usualEmoji = async () =>
+  (
+    await Promise.all(
+      ['+1', 'smile', 'joy', 'heart', 'tada', 'eyes', 'pray', 'white_check_mark'].map((name) => findEmoji(name, 1)),
+    )
+  ).flat();
 
 /** findEmoji searches as the picker does. Without a connection it may find none. @param {string} part @param {number} limit */
 async function findEmoji(part, limit) {
-  const found = await picking().then((picker) => picker.loadCategories().then(() => picker.search(part, 0))).catch(() => []);
-  return found.slice(0, limit).map(({ emoji, names }) => ({ emoji, name: names.find((name) => name.startsWith(part)) ?? names[0] }));
+  const found = await picking()
+    .then((picker) => picker.loadCategories().then(() => picker.search(part, 0)))
+    .catch(() => []);
+  return found
+    .slice(0, limit)
+    .map(({ emoji, names }) => ({ emoji, name: names.find((name) => name.startsWith(part)) ?? names[0] }));
 }

@@ -35,7 +35,10 @@ export class OptionList {
   constructor(input, take) {
     this.#input = input;
     this.#take = take;
-    Object.assign(input, { ariaAutoComplete: 'list', ariaHasPopup: 'listbox' }).setAttribute('aria-controls', this.#box.id);
+    Object.assign(input, { ariaAutoComplete: 'list', ariaHasPopup: 'listbox' }).setAttribute(
+      'aria-controls',
+      this.#box.id,
+    );
     this.#box.onmousedown = (event) => event.preventDefault(); // the field keeps the focus, and a phone its keyboard
     this.close();
   }
@@ -43,11 +46,17 @@ export class OptionList {
   /** show makes usual the active option, unless the user has moved to one. @param {string} name @param {Option[]} options @param {Option} [usual] */
   show(name, options, usual) {
     const chosen = this.#moved && options.find((o) => o.text === this.active?.text);
-    if (options.length !== this.options.length) fill(this.#status, options.length > 0 && count(options.length, 'suggestion'));
+    if (options.length !== this.options.length)
+      fill(this.#status, options.length > 0 && count(options.length, 'suggestion'));
     this.options = options;
     Object.assign(this.#box, { ariaLabel: name, hidden: options.length === 0 });
     if (this.#input.role === 'combobox') this.#input.ariaExpanded = `${options.length > 0}`;
-    reconcile(this.#box, options, (o) => JSON.stringify([o.text, o.label, o.note, o.unread, o.href]), (o) => this.#render(o));
+    reconcile(
+      this.#box,
+      options,
+      (o) => JSON.stringify([o.text, o.label, o.note, o.unread, o.href]),
+      (o) => this.#render(o),
+    );
     this.#activate(chosen || usual);
   }
 
@@ -66,7 +75,11 @@ export class OptionList {
     const step = this.options.length > 0 && { ArrowUp: -1, ArrowDown: 1 }[key];
     if (!step) return false;
     this.#moved = true;
-    this.#activate(this.options.at(this.active ? (this.options.indexOf(this.active) + step) % this.options.length : Math.min(step, 0)));
+    this.#activate(
+      this.options.at(
+        this.active ? (this.options.indexOf(this.active) + step) % this.options.length : Math.min(step, 0),
+      ),
+    );
     return true;
   }
 
@@ -89,10 +102,23 @@ export class OptionList {
 
   /** @param {Option} o */
   #render(o) {
-    const properties = { id: `${this.#box.id}-${encodeURIComponent(o.text)}`, role: 'option', tabIndex: -1, onclick: () => { this.#take(o); } };
-    return el('a', o.href ? { ...properties, href: o.href } : properties,
-      Object.assign(o.icon(), { ariaHidden: 'true' }), o.text.startsWith('#') && el('span.unseen', '#'), el('bdi.name', o.label),
-      o.note && el('small', o.note), o.unread && el('span.badge', o.unread > 999 ? '999+' : `${o.unread}`, el('span.unseen', ' unread')));
+    const properties = {
+      id: `${this.#box.id}-${encodeURIComponent(o.text)}`,
+      role: 'option',
+      tabIndex: -1,
+      onclick: () => {
+        this.#take(o);
+      },
+    };
+    return el(
+      'a',
+      o.href ? { ...properties, href: o.href } : properties,
+      Object.assign(o.icon(), { ariaHidden: 'true' }),
+      o.text.startsWith('#') && el('span.unseen', '#'),
+      el('bdi.name', o.label),
+      o.note && el('small', o.note),
+      o.unread && el('span.badge', o.unread > 999 ? '999+' : `${o.unread}`, el('span.unseen', ' unread')),
+    );
   }
 }
 

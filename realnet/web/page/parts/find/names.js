@@ -30,33 +30,61 @@ const known = new Map();
 /** fitOf says how well the best of somebody's names fits. @param {string} typed @param {string[]} names */
 function fitOf(typed, ...names) {
   const part = fold(typed);
-  return Math.min(...names.map(fold).map((name) => {
-    if (name.startsWith(part)) return name === part ? EXACT : BEGINNING;
-    if (name.split(/[\s._-]/).some((word) => word.startsWith(part))) return PART;
-    return part.length > 1 && name.includes(part) ? INSIDE : NONE;
-  }));
+  return Math.min(
+    ...names.map(fold).map((name) => {
+      if (name.startsWith(part)) return name === part ? EXACT : BEGINNING;
+      if (name.split(/[\s._-]/).some((word) => word.startsWith(part))) return PART;
+      return part.length > 1 && name.includes(part) ? INSIDE : NONE;
+    }),
+  );
 }
 
 /** @param {string} name of an account */
 const calledOf = (name) => personOf(name)?.displayName || name;
 
 /** @param {Name} a @param {Name} b */
-export const byFit = (a, b) => Number(a.weak) - Number(b.weak) || Number(b.near) - Number(a.near) || a.fit - b.fit
-  || b.lastIndex - a.lastIndex || a.label.localeCompare(b.label);
+export const byFit = (a, b) =>
+  Number(a.weak) - Number(b.weak) ||
+  Number(b.near) - Number(a.near) ||
+  a.fit - b.fit ||
+  b.lastIndex - a.lastIndex ||
+  a.label.localeCompare(b.label);
 
 /** @param {Name[]} names */
-const best = (names) => names.filter((n) => n.fit < NONE).map((n) => ({ ...n, weak: n.fit === INSIDE })).sort(byFit);
+const best = (names) =>
+  names
+    .filter((n) => n.fit < NONE)
+    .map((n) => ({ ...n, weak: n.fit === INSIDE }))
+    .sort(byFit);
 
 /** @param {Received.Summary} c @param {number} fit @returns {Name} */
 const roomOption = (c, fit) => ({
-  text: c.name, label: c.name.slice(1), icon: () => el('span.hash', '#'), note: c.member ? (c.private ? 'private' : '') : 'not joined',
-  href: linkTo(c.id), unread: countOf(c), fit, near: c.member, lastIndex: c.lastIndex,
+  text: c.name,
+  label: c.name.slice(1),
+  icon: () => el('span.hash', '#'),
+  note: c.member ? (c.private ? 'private' : '') : 'not joined',
+  href: linkTo(c.id),
+  unread: countOf(c),
+  fit,
+  near: c.member,
+  lastIndex: c.lastIndex,
 });
 
 /** broadcasts stand behind the members whose names fit as well. @param {string} typed @param {Conversation} c */
-const broadcasts = (typed, c) => Object.entries(hasBroadcasts() && (isRoom(c) || c.group) ? BROADCASTS : {}).map(([name, note], i) => ({
-  text: `@${name}`, label: name, icon: () => el('span.hash', '@'), note, href: '', unread: 0, fit: fitOf(typed, name), near: true, lastIndex: -2 - i,
-})).filter(({ fit }) => fit <= BEGINNING);
+const broadcasts = (typed, c) =>
+  Object.entries(hasBroadcasts() && (isRoom(c) || c.group) ? BROADCASTS : {})
+    .map(([name, note], i) => ({
+      text: `@${name}`,
+      label: name,
+      icon: () => el('span.hash', '@'),
+      note,
+      href: '',
+      unread: 0,
+      fit: fitOf(typed, name),
+      near: true,
+      lastIndex: -2 - i,
+    }))
+    .filter(({ fit }) => fit <= BEGINNING);
 
 // A Directory lives while a list is open, and asks each question once.
 export class Directory {
@@ -79,7 +107,7 @@ export class Directory {
 
   async answered() {
     const late = sleep(WAIT_MS).then(() => true);
-    while (this.isAsking) if (await Promise.race([late, Promise.all(this.#pending)]) === true) return;
+    while (this.isAsking) if ((await Promise.race([late, Promise.all(this.#pending)])) === true) return;
   }
 
   /**
@@ -93,48 +121,79 @@ export class Directory {
     });
     // no event tells of new ones
     this.#ask(this.#answers, 'display names', () => updateDirectory(askNow).then(() => ({ items: [], more: false })));
-    const partners = new Map(joined().filter((o) => !isRoom(o) && !o.group && isWritable(o)).map((o) => [o.name, o]));
+    const partners = new Map(
+      joined()
+        .filter((o) => !isRoom(o) && !o.group && isWritable(o))
+        .map((o) => [o.name, o]),
+    );
     const members = c && this.#members(c);
-    const names = new Set([...accounts, ...everybody().map((p) => p.name), ...partners.keys(), ...members ?? []]);
-    return best([...[...names].map((name) => {
-      const [partner, isMe, label] = [partners.get(name), name === state.me.name, calledOf(name)];
-      const isAbsent = members && !members.has(name);
-      // in a text only an account's name is whole
-      const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT));
-      return {
-        text: `@${name}`, label, icon: () => avatarOf(name, true),
-        note: [label !== name && `@${name}`, isMe ? 'you' : isAbsent && 'not in this conversation'].filter(Boolean).join(' · '),
-        href: partner ? linkTo(partner.id) : `#/to/${name}`, unread: c ? 0 : partner && countOf(partner),
-        fit, near: members ? !isAbsent : Boolean(partner), lastIndex: isMe ? -1 : partner?.lastIndex ?? 0,
-      };
-    }), ...c ? broadcasts(typed, c) : []]);
+    const names = new Set([...accounts, ...everybody().map((p) => p.name), ...partners.keys(), ...(members ?? [])]);
+    return best([
+      ...[...names].map((name) => {
+        const [partner, isMe, label] = [partners.get(name), name === state.me.name, calledOf(name)];
+        const isAbsent = members && !members.has(name);
+        // in a text only an account's name is whole
+        const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT));
+        return {
+          text: `@${name}`,
+          label,
+          icon: () => avatarOf(name, true),
+          note: [label !== name && `@${name}`, isMe ? 'you' : isAbsent && 'not in this conversation']
+            .filter(Boolean)
+            .join(' · '),
+          href: partner ? linkTo(partner.id) : `#/to/${name}`,
+          unread: c ? 0 : partner && countOf(partner),
+          fit,
+          near: members ? !isAbsent : Boolean(partner),
+          lastIndex: isMe ? -1 : (partner?.lastIndex ?? 0),
+        };
+      }),
+      ...(c ? broadcasts(typed, c) : []),
+    ]);
   }
 
   /** groups gives those of the user's in which each typed word fits somebody. @param {string} typed */
   groups(typed) {
-    return best(joined().filter((c) => c.group && !c.archived).map((c) => {
-      const names = othersIn(c).flatMap((name) => [name, calledOf(name)]);
-      return {
-        text: c.name, label: titleOf(c), icon: () => el('span.avatar.several', `${othersIn(c).length + 1}`), href: linkTo(c.id), unread: countOf(c),
-        fit: Math.max(typed ? PART : BEGINNING, ...typed.split(/[\s,]+/).map((word) => fitOf(word, ...names))), near: true, lastIndex: c.lastIndex,
-      };
-    }));
+    return best(
+      joined()
+        .filter((c) => c.group && !c.archived)
+        .map((c) => {
+          const names = othersIn(c).flatMap((name) => [name, calledOf(name)]);
+          return {
+            text: c.name,
+            label: titleOf(c),
+            icon: () => el('span.avatar.several', `${othersIn(c).length + 1}`),
+            href: linkTo(c.id),
+            unread: countOf(c),
+            fit: Math.max(typed ? PART : BEGINNING, ...typed.split(/[\s,]+/).map((word) => fitOf(word, ...names))),
+            near: true,
+            lastIndex: c.lastIndex,
+          };
+        }),
+    );
   }
 
   /** rooms has the user's own first. @param {string} typed without # */
   rooms(typed) {
     const listed = this.#list('rooms', typed, async (prefix) => {
-      const before = prefix && `#${prefix.replace(/.$/su, (last) => `${String.fromCodePoint((last.codePointAt(0) ?? 1) - 1)}\u{10ffff}`)}`;
+      const before =
+        prefix &&
+        `#${prefix.replace(/.$/su, (last) => `${String.fromCodePoint((last.codePointAt(0) ?? 1) - 1)}\u{10ffff}`)}`;
       const { listing } = await askNow({ listRooms: { after: before, limit: prefix ? 20 : PAGE } });
       return { items: listing.conversations, more: listing.more };
     });
     // the user may have left since
     const others = listed.filter((c) => !c.private).map((c) => ({ ...c, member: false }));
     const byID = new Map([...others, ...joined().filter(isRoom)].map((c) => [c.id, c]));
-    const rooms = best([...byID.values()].filter((c) => !c.archived).map((c) => roomOption(c, fitOf(typed, c.name.slice(1)))));
+    const rooms = best(
+      [...byID.values()].filter((c) => !c.archived).map((c) => roomOption(c, fitOf(typed, c.name.slice(1)))),
+    );
     const renamed = rooms.some((room) => room.fit <= BEGINNING) ? undefined : this.#formerly(typed);
     if (!renamed) return rooms;
-    return [{ ...roomOption(renamed, EXACT), note: `was #${typed}`, weak: false }, ...rooms.filter((room) => room.text !== renamed.name)];
+    return [
+      { ...roomOption(renamed, EXACT), note: `was #${typed}`, weak: false },
+      ...rooms.filter((room) => room.text !== renamed.name),
+    ];
   }
 
   /** formerly gives the room that an old name leads to. No list has these names, so it must be whole. @param {string} typed */
@@ -148,7 +207,7 @@ export class Directory {
 
   /** @param {Conversation} c @returns {Set<string> | undefined} */
   #members(c) {
-    if (!isRoom(c)) return new Set([...c.group ? othersIn(c) : [c.name], state.me.name]);
+    if (!isRoom(c)) return new Set([...(c.group ? othersIn(c) : [c.name]), state.me.name]);
     const page = this.#ask(known, `members ${c.id}`, async () => {
       const { listing } = await askNow({ listMembers: { room: { id: c.id } } });
       return { items: listing.members.map((m) => m.name), more: false };
@@ -161,7 +220,9 @@ export class Directory {
     const first = this.#ask(known, kind, () => fetch(''));
     const prefix = kind === 'rooms' ? typed.normalize().toLowerCase() : fold(typed);
     if (first?.more && prefix) this.#ask(this.#answers, `${kind} ${prefix}`, () => fetch(prefix));
-    const further = [...this.#answers].filter(([key]) => key.startsWith(kind)).map(([, page]) => /** @type {Page<T>} */ (page));
+    const further = [...this.#answers]
+      .filter(([key]) => key.startsWith(kind))
+      .map(([, page]) => /** @type {Page<T>} */ (page));
     return [first, ...further].flatMap((page) => page?.items ?? []);
   }
 
@@ -171,10 +232,15 @@ export class Directory {
       this.#asked.add(key);
       // a list makes do with what it has
       /** @type {Promise<unknown>} */
-      const asking = fetch().then((page) => answers.set(key, page), () => {}).then(() => {
-        this.#pending.delete(asking);
-        this.#changed();
-      });
+      const asking = fetch()
+        .then(
+          (page) => answers.set(key, page),
+          () => {},
+        )
+        .then(() => {
+          this.#pending.delete(asking);
+          this.#changed();
+        });
       this.#pending.add(asking);
     }
     return /** @type {Page<T> | undefined} */ (answers.get(key));

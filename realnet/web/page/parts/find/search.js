@@ -42,7 +42,12 @@ export function searchParts() {
   if (place && place !== here) clearResults();
   setTimeout(() => followed?.scrollIntoView({ block: 'nearest' }));
   recheckHits();
-  return { onlyHere: here ? checkbox(`Only in ${titleOf(state.open ?? { name: here })}`, 'in', { value: here, checked: place === here }) : '', results };
+  return {
+    onlyHere: here
+      ? checkbox(`Only in ${titleOf(state.open ?? { name: here })}`, 'in', { value: here, checked: place === here })
+      : '',
+    results,
+  };
 }
 
 /** @param {Values} values of the dialog's form */
@@ -69,7 +74,10 @@ function needFilters() {
  */
 async function readFilters(words) {
   needFilters();
-  const answer = await request('POST', '/api/filters', { words, now: Date.now() - new Date().getTimezoneOffset() * 60000 });
+  const answer = await request('POST', '/api/filters', {
+    words,
+    now: Date.now() - new Date().getTimezoneOffset() * 60000,
+  });
   if (!answer.search) throw new Error(answer.code === 'E_BAD_REQUEST' ? answer.why : explain(answer.code, answer));
   /** @param {number} ms */
   const local = (ms) => ms && Math.max(1, new Date(`${new Date(ms).toISOString().split('T')[0]}T00:00`).getTime());
@@ -90,12 +98,24 @@ async function load(query) {
   const before = erasures;
   await awaitEmoji(found.hits.map((hit) => hit.message?.body).join());
   const shown = found.hits.map((hit) => asShown(hit.message ?? { body: '' }));
-  const matches = await Promise.race([findMatches(query.words ?? '', shown.map(({ text, names }) => withFiles(text, names))), sleep(MATCHES_MS)]) ?? [];
+  const matches =
+    (await Promise.race([
+      findMatches(
+        query.words ?? '',
+        shown.map(({ text, names }) => withFiles(text, names)),
+      ),
+      sleep(MATCHES_MS),
+    ])) ?? [];
   if (newest !== query) return;
   if (erasures !== before) return load(query);
   hits.append(...found.hits.map((hit, i) => renderHit(hit, shown[i], matches[i] ?? [])));
-  fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : `No ${found.next ? 'recent ' : ''}message matches.`,
-    found.indexed < index && ' The index is catching up; newer messages may be missing.');
+  fill(
+    status,
+    hits.firstChild
+      ? `${count(hits.childElementCount, 'message')}, newest first.`
+      : `No ${found.next ? 'recent ' : ''}message matches.`,
+    found.indexed < index && ' The index is catching up; newer messages may be missing.',
+  );
   fill(more, found.next && button('Older messages', () => load({ ...query, before: found.next })));
 }
 
@@ -105,10 +125,17 @@ export function moveFocus(event) {
   if (!step || event.isComposing || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
   event.preventDefault();
   const stops = [...textFields(theDialog()), ...hits.querySelectorAll('a')];
-  stops[Math.max(0, stops.findIndex((stop) => stop === event.target)) + step]?.focus();
+  stops[
+    Math.max(
+      0,
+      stops.findIndex((stop) => stop === event.target),
+    ) + step
+  ]?.focus();
 }
 
-hits.onclick = (event) => { followed = /** @type {Element} */ (event.target).closest('a'); };
+hits.onclick = (event) => {
+  followed = /** @type {Element} */ (event.target).closest('a');
+};
 
 /** @param {Received.Message} m */
 function showEdited(m) {
@@ -120,7 +147,7 @@ function showEdited(m) {
 async function recheckHits() {
   for (const row of [...hits.children]) {
     const old = theDialog().open && row.parentNode && messages.get(row);
-    const m = old && await fetchAgain(old.conversation, old).catch(() => undefined);
+    const m = old && (await fetchAgain(old.conversation, old).catch(() => undefined));
     if (old && m && m.edited > old.edited) showEdited(m);
   }
 }
@@ -187,14 +214,20 @@ function renderFound({ spans, text, names }, matches) {
   const snippet = spans.map((span) => {
     const start = Math.max(from, end);
     end += span.text.length;
-    return start < Math.min(end, to) && marked(text.slice(start, Math.min(end, to)), start, matches).map((part) => part && inStyle(span.style, part));
+    return (
+      start < Math.min(end, to) &&
+      marked(text.slice(start, Math.min(end, to)), start, matches).map((part) => part && inStyle(span.style, part))
+    );
   });
   return [text && el('bdi', from && '…', snippet, text.length > to && '…'), names.length > 0 && el('span', clips)];
 }
 
 /** marked highlights the matches within a part of a body. @param {string} part @param {number} at where it begins @param {[number, number][]} matches */
 function marked(part, at, matches) {
-  const within = matches.filter(([start, end]) => end > at && start < at + part.length).flat().map((cut) => Math.max(0, cut - at));
+  const within = matches
+    .filter(([start, end]) => end > at && start < at + part.length)
+    .flat()
+    .map((cut) => Math.max(0, cut - at));
   const cuts = [0, ...within, part.length];
   return cuts.slice(1).map((end, i) => (i % 2 ? el('mark', part.slice(cuts[i], end)) : part.slice(cuts[i], end)));
 }

@@ -23,9 +23,11 @@ export function startSwitcher(form, meanwhile) {
   let isOffering = meanwhile.edited || !input.value; // else the dialog shows the last search
 
   /** @param {string} sign @param {string} part */
-  const names = (sign, part, withGroups = true) => [
-    ...sign === '@' ? [] : directory.rooms(part), ...sign === '#' ? [] : [...directory.people(part), ...withGroups ? directory.groups(part) : []],
-  ].sort(byFit);
+  const names = (sign, part, withGroups = true) =>
+    [
+      ...(sign === '@' ? [] : directory.rooms(part)),
+      ...(sign === '#' ? [] : [...directory.people(part), ...(withGroups ? directory.groups(part) : [])]),
+    ].sort(byFit);
   const filterAtCaret = () => input.value.slice(0, input.selectionEnd ?? 0).match(FILTER);
 
   /** @param {string} sign @param {string} part @returns {Option[]} */
@@ -40,11 +42,19 @@ export function startSwitcher(form, meanwhile) {
     const [filter, jump] = [filterAtCaret(), input.value.match(JUMP)];
     if (filter) {
       const found = filter[1].toLowerCase() === 'from' ? names('@', filter[3], false) : names(filter[2], filter[3]);
-      list.show('Names', found.slice(0, ROWS).map((n) => ({ ...n, href: undefined, unread: 0 })));
+      list.show(
+        'Names',
+        found.slice(0, ROWS).map((n) => ({ ...n, href: undefined, unread: 0 })),
+      );
     } else {
       const options = jump ? jumps(jump[1], jump[2]) : [];
-      if (options.length > 0 && jump?.[2]) options.push({ text: '', label: `Search for “${input.value.trim()}”`, icon: () => el('span.hash', '↵') });
-      list.show('Rooms and people', options, options.find((o) => !o.weak));
+      if (options.length > 0 && jump?.[2])
+        options.push({ text: '', label: `Search for “${input.value.trim()}”`, icon: () => el('span.hash', '↵') });
+      list.show(
+        'Rooms and people',
+        options,
+        options.find((o) => !o.weak),
+      );
     }
     results.hidden = list.options.length > 0;
   }
@@ -86,9 +96,18 @@ export function startSwitcher(form, meanwhile) {
     event.preventDefault();
   };
   form.classList.add('switcher');
-  form.append(list.element, onlyHere,
-    el('small', 'All words must occur. "two words" is a phrase, dep* a beginning. Filters:',
-      el('span.examples', ['from:@ada', 'in:#ops', 'before:2026-03-14', 'after:yesterday'].map((example) => el('code', example)))));
+  form.append(
+    list.element,
+    onlyHere,
+    el(
+      'small',
+      'All words must occur. "two words" is a phrase, dep* a beginning. Filters:',
+      el(
+        'span.examples',
+        ['from:@ada', 'in:#ops', 'before:2026-03-14', 'after:yesterday'].map((example) => el('code', example)),
+      ),
+    ),
+  );
   results.hidden = false;
   if (isOffering) offer();
   if (meanwhile.entered) enter();

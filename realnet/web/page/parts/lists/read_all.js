@@ -13,11 +13,21 @@ export function offerReadAll() {
   if (waiting.length === 0) return toast('Nothing is unread.');
   const about = aboutMessage(state);
   /** @type {Command[]} */
-  const marks = waiting.flatMap(({ c: { id, last }, threads }) => [{ markRead: { in: { id }, seq: last } },
-    ...threads.map(({ root }) => ({ markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply } }))]);
+  const marks = waiting.flatMap(({ c: { id, last }, threads }) => [
+    { markRead: { in: { id }, seq: last } },
+    ...threads.map(({ root }) => ({
+      markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply },
+    })),
+  ]);
   const mentions = signs.mentions ? `, with ${count(signs.mentions, 'mention')} of you` : '';
-  confirm('Mark everything as read?', `This marks what waits in ${count(waiting.length, 'conversation')}${mentions}. It holds on all your devices.`, 'Mark as read', async () => {
-    await Promise.all([...marks.map((mark) => runNow(mark, null, about)), ...waiting.map(acceptRoom)]);
-    speak('Everything is marked as read.');
-  }, '.primary');
+  confirm(
+    'Mark everything as read?',
+    `This marks what waits in ${count(waiting.length, 'conversation')}${mentions}. It holds on all your devices.`,
+    'Mark as read',
+    async () => {
+      await Promise.all([...marks.map((mark) => runNow(mark, null, about)), ...waiting.map(acceptRoom)]);
+      speak('Everything is marked as read.');
+    },
+    '.primary',
+  );
 }

@@ -62,13 +62,19 @@ class Card {
   async load() {
     const mine = ++this.#loads;
     // it may be erased
-    const reply = await ask({ history: { conversation: this.conversation, root: this.seq, after: this.#after, limit: REPLIES } }).catch(() => null);
+    const reply = await ask({
+      history: { conversation: this.conversation, root: this.seq, after: this.#after, limit: REPLIES },
+    }).catch(() => null);
     if (mine !== this.#loads) return;
     const all = reply ? threadMessages(reply.thread) : [];
     for (const m of all) takeActivity(m, true);
     this.first = all.find((m) => m.seq === this.seq);
     this.replies = all.filter((m) => m !== this.first);
-    fill(this.#more, reply?.thread.more && el('a', { href: linkToThread(this.conversation, this.seq, this.replies.at(-1)?.seq) }, 'Read on in the thread'));
+    fill(
+      this.#more,
+      reply?.thread.more &&
+        el('a', { href: linkToThread(this.conversation, this.seq, this.replies.at(-1)?.seq) }, 'Read on in the thread'),
+    );
     this.render();
   }
 
@@ -79,18 +85,42 @@ class Card {
     const { following, replies: total } = activityOf(this);
     const { length } = replies.filter((m) => m.seq > this.#read && m.body && !isMine(m));
     const fresh = length && `${length}${this.#more.firstChild ? '+' : ''} new`;
-    const follow = () => run({ follow: { in: { id: c.id }, seq: this.seq, stop: following } }, null, aboutMessage(state));
-    reconcile(this.#head, first ? [first] : [], (m) => [m.body, audienceOf(c), following, total, fresh].join(), (m) => el('div',
-      el('a', { id: `followed${m.index}`, href: linkToThread(c.id, m.seq), title: 'Open the thread' },
-        el('h2', el('span.name', audienceOf(c)), ' ', fresh && el('span.badge.mention', fresh)),
-        el('small', authorOf(m.name, m.program), ` · ${when(m.date)} · ${count(total, 'reply', 'replies')} `), el('span.excerpt', renderBrief(m, '…'))),
-      Object.assign(button(following ? 'Unfollow' : 'Follow', follow, '.quiet'), { id: `follow${m.index}` })));
-    const rows = replies.map((m, i) => describeRow(c, m, { previous: replies[i - 1] ?? first, isNew: false, inThread: this.seq }));
-    reconcile(this.#list, rows, (row) => JSON.stringify(row), (row) => {
-      const node = renderRow({ ...row, actions: row.actions.filter((action) => ACTIONS.includes(action)) }, `reply${row.index}`, () => {});
-      node.querySelector('article')?.setAttribute('tabindex', '0');
-      return node;
-    });
+    const follow = () =>
+      run({ follow: { in: { id: c.id }, seq: this.seq, stop: following } }, null, aboutMessage(state));
+    reconcile(
+      this.#head,
+      first ? [first] : [],
+      (m) => [m.body, audienceOf(c), following, total, fresh].join(),
+      (m) =>
+        el(
+          'div',
+          el(
+            'a',
+            { id: `followed${m.index}`, href: linkToThread(c.id, m.seq), title: 'Open the thread' },
+            el('h2', el('span.name', audienceOf(c)), ' ', fresh && el('span.badge.mention', fresh)),
+            el('small', authorOf(m.name, m.program), ` · ${when(m.date)} · ${count(total, 'reply', 'replies')} `),
+            el('span.excerpt', renderBrief(m, '…')),
+          ),
+          Object.assign(button(following ? 'Unfollow' : 'Follow', follow, '.quiet'), { id: `follow${m.index}` }),
+        ),
+    );
+    const rows = replies.map((m, i) =>
+      describeRow(c, m, { previous: replies[i - 1] ?? first, isNew: false, inThread: this.seq }),
+    );
+    reconcile(
+      this.#list,
+      rows,
+      (row) => JSON.stringify(row),
+      (row) => {
+        const node = renderRow(
+          { ...row, actions: row.actions.filter((action) => ACTIONS.includes(action)) },
+          `reply${row.index}`,
+          () => {},
+        );
+        node.querySelector('article')?.setAttribute('tabindex', '0');
+        return node;
+      },
+    );
   }
 
   /** markRead moves the thread's mark to the last reply in sight. @param {DOMRect} sight */
@@ -104,14 +134,25 @@ class Card {
     markSeen(inSight);
     if (!last || !unread || last.seq <= Math.max(read, this.#marked)) return;
     this.#marked = last.seq;
-    run({ markThread: { in: { id: this.conversation }, root: this.seq, seq: last.seq } }, null, aboutMessage(last)).catch(() => { this.#marked = 0; });
+    run(
+      { markThread: { in: { id: this.conversation }, root: this.seq, seq: last.seq } },
+      null,
+      aboutMessage(last),
+    ).catch(() => {
+      this.#marked = 0;
+    });
   }
 }
 
 export class ThreadsView {
   #list = el('ul');
   #end = el('div.end');
-  #element = el('section', { id: 'followed', ariaLabel: 'Followed threads', tabIndex: 0, hidden: true }, this.#list, this.#end);
+  #element = el(
+    'section',
+    { id: 'followed', ariaLabel: 'Followed threads', tabIndex: 0, hidden: true },
+    this.#list,
+    this.#end,
+  );
   /** @type {Card[]} They keep their order while the view is open, so that nothing moves when it is read. */
   #cards = [];
   /** @type {Card | undefined} the one with the composer */
@@ -120,7 +161,7 @@ export class ThreadsView {
   #isReady = false;
   composer = new Composer({
     composer: null,
-    held: (seq) => [this.#active?.first, ...this.#active?.replies ?? []].find((m) => m?.seq === seq),
+    held: (seq) => [this.#active?.first, ...(this.#active?.replies ?? [])].find((m) => m?.seq === seq),
     lastEditable: () => this.#active?.replies.findLast(isEditable),
     showLatest() {},
   });
@@ -129,7 +170,10 @@ export class ThreadsView {
     $('writing').before(this.#element);
     $('threads').addEventListener('click', () => this.isShown() && this.#begin()); // what is new comes first again
     on('counted', () => this.#isReady && this.#update());
-    on('push', ({ message: m }) => m && this.#cardsWith(m.conversation, m.seq, m.replyTo).forEach((card) => card.load()));
+    on(
+      'push',
+      ({ message: m }) => m && this.#cardsWith(m.conversation, m.seq, m.replyTo).forEach((card) => card.load()),
+    );
     on('push', ({ event }) => event.kind === 'EVENT_KIND_CATCH_UP' && this.#reload());
     on('listed', () => this.#reload());
     on('erased', () => this.#reload());
@@ -164,7 +208,10 @@ export class ThreadsView {
     this.#clear();
     const visit = this.#visit;
     this.#element.focus();
-    fill(this.#end, el('p.hint', state.online ? 'Asking the server…' : 'Your threads appear when the connection is back.'));
+    fill(
+      this.#end,
+      el('p.hint', state.online ? 'Asking the server…' : 'Your threads appear when the connection is back.'),
+    );
     await this.#extend([], 0).catch(showError);
     if (visit !== this.#visit || !this.#cards[0]?.first || document.activeElement !== this.#element) return;
     this.#answer(this.#cards[0]);
@@ -187,29 +234,52 @@ export class ThreadsView {
     for (const card of added) if (visit === this.#visit) await card.load();
     if (visit !== this.#visit) return;
     if (this.#end.contains(document.activeElement)) (added[0]?.element.querySelector('a') ?? this.#element).focus();
-    fill(this.#end, rest.length > 0 || next ? button('Older ones', () => this.#extend(rest, next))
-      : el('p.hint.none', 'You follow no threads yet. You follow one when you begin it, reply in it, or are mentioned in it.'));
+    fill(
+      this.#end,
+      rest.length > 0 || next
+        ? button('Older ones', () => this.#extend(rest, next))
+        : el(
+            'p.hint.none',
+            'You follow no threads yet. You follow one when you begin it, reply in it, or are mentioned in it.',
+          ),
+    );
   }
 
   /** @param {{conversation: number, seq: number}[]} roots */
   #cardsFor(roots) {
     const shown = new Set(this.#cards.map((card) => card.key));
-    return roots.filter((m) => !shown.has(streamKey(m.conversation, m.seq))).map((m) => new Card(m.conversation, m.seq, (card) => {
-      this.#answer(card);
-      this.composer.focus();
-    }));
+    return roots
+      .filter((m) => !shown.has(streamKey(m.conversation, m.seq)))
+      .map(
+        (m) =>
+          new Card(m.conversation, m.seq, (card) => {
+            this.#answer(card);
+            this.composer.focus();
+          }),
+      );
   }
 
   /** @param {number} conversation @param {number[]} numbers of messages */
   #cardsWith(conversation, ...numbers) {
-    return this.#cards.filter((card) => card.conversation === conversation && [card, ...card.replies].some((m) => numbers.includes(m.seq)));
+    return this.#cards.filter(
+      (card) => card.conversation === conversation && [card, ...card.replies].some((m) => numbers.includes(m.seq)),
+    );
   }
 
   // update puts further threads with news at the top, and drops those of conversations that the user has left.
   #update() {
-    const added = this.#cardsFor([...signs.conversations.values()].flatMap(({ c, threads }) => threads.map(({ root }) => ({ conversation: c.id, seq: root }))));
+    const added = this.#cardsFor(
+      [...signs.conversations.values()].flatMap(({ c, threads }) =>
+        threads.map(({ root }) => ({ conversation: c.id, seq: root })),
+      ),
+    );
     this.#cards = [...added, ...this.#cards].filter((card) => card.summary().id && card.seq >= card.summary().first);
-    reconcile(this.#list, this.#cards, (card) => card.key, (card) => card.element);
+    reconcile(
+      this.#list,
+      this.#cards,
+      (card) => card.key,
+      (card) => card.element,
+    );
     for (const card of added) card.load();
   }
 

@@ -16,7 +16,12 @@ import { recount } from '../../chat/waiting.js';
 export const PAUSED_FOR_EVER = Number.MAX_SAFE_INTEGER;
 
 /** @type {Record<Alerts, Sent.NotifyLevel>} */
-const LEVELS = { '': 'NOTIFY_LEVEL_UNSPECIFIED', all: 'NOTIFY_LEVEL_EVERYTHING', mentions: 'NOTIFY_LEVEL_MENTIONS', mute: 'NOTIFY_LEVEL_NOTHING' };
+const LEVELS = {
+  '': 'NOTIFY_LEVEL_UNSPECIFIED',
+  all: 'NOTIFY_LEVEL_EVERYTHING',
+  mentions: 'NOTIFY_LEVEL_MENTIONS',
+  mute: 'NOTIFY_LEVEL_NOTHING',
+};
 const PARTS = { pause: 1, quiet: 2, text: 4 };
 /** @type {Received.NotifySettings} */
 const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone: '', offsetMin: 0, hideText: false };
@@ -47,30 +52,40 @@ export async function whenFresh() {
 }
 
 export function refresh() {
-  const mine = reading = read().then((answer) => {
+  const mine = (reading = read().then((answer) => {
     if (reading !== mine) return;
     account = answer;
     copyLevels();
     settingsChanged();
     carryOver();
-  });
+  }));
   return whenFresh();
 }
 
 async function read() {
   if (!hasAccountSettings()) return null;
-  return ask({ showNotify: {} }).then((reply) => reply.notify, (error) => (needsUpgrade(error) ? null : account));
+  return ask({ showNotify: {} }).then(
+    (reply) => reply.notify,
+    (error) => (needsUpgrade(error) ? null : account),
+  );
 }
 
 /** storedIDs lists the conversations that have an entry of a kind. @param {string} kind */
 function storedIDs(kind) {
   const prefix = `${accountKey()}/${kind} `;
-  return Object.keys(localStorage).filter((key) => key.startsWith(prefix)).map((key) => Number(key.slice(prefix.length)));
+  return Object.keys(localStorage)
+    .filter((key) => key.startsWith(prefix))
+    .map((key) => Number(key.slice(prefix.length)));
 }
 
 function copyLevels() {
   if (!account) return;
-  const chosen = new Map(account.levels.map(({ conversation, level }) => [conversation, Object.entries(LEVELS).find(([, name]) => name === level)?.[0]]));
+  const chosen = new Map(
+    account.levels.map(({ conversation, level }) => [
+      conversation,
+      Object.entries(LEVELS).find(([, name]) => name === level)?.[0],
+    ]),
+  );
   for (const [id, { alerts }] of wishes) chosen.set(id, alerts);
   for (const id of new Set([...storedIDs('level'), ...chosen.keys()])) store(`level ${id}`, chosen.get(id) ?? '');
   recount();
@@ -135,8 +150,14 @@ export const isPaused = () => settings().pausedUntil > Date.now();
 function localTime({ zone, offsetMin }) {
   const date = new Date();
   try {
-    const [hours, minutes] = date.toLocaleTimeString('en-GB', { timeZone: zone, hourCycle: 'h23' }).split(':').map(Number);
-    return ['SunMonTueWedThuFriSat'.indexOf(date.toLocaleDateString('en-US', { timeZone: zone, weekday: 'short' })) / 3, hours * 60 + minutes];
+    const [hours, minutes] = date
+      .toLocaleTimeString('en-GB', { timeZone: zone, hourCycle: 'h23' })
+      .split(':')
+      .map(Number);
+    return [
+      'SunMonTueWedThuFriSat'.indexOf(date.toLocaleDateString('en-US', { timeZone: zone, weekday: 'short' })) / 3,
+      hours * 60 + minutes,
+    ];
   } catch {
     // this browser does not know the zone
     date.setTime(date.getTime() + offsetMin * 60000);

@@ -22,8 +22,10 @@ import { account, hasAccountSettings, refresh, settingsChanged, whenFresh } from
 const MEMORY = 'web push'; // in localStorage
 const WAIT_MS = 15000; // without a connection to its push service, Chromium never answers
 const REPAIRS_PER_HOUR = 3;
-const NO_SERVICE = 'The browser does not reach its push service. It may be turned off in the browser’s settings, or blocked by the network.';
-const NO_WORKER = 'The browser does not let Parley run in the background. Leave the private window, or tell an operator if the browser distrusts this site’s certificate.';
+const NO_SERVICE =
+  'The browser does not reach its push service. It may be turned off in the browser’s settings, or blocked by the network.';
+const NO_WORKER =
+  'The browser does not let Parley run in the background. Leave the private window, or tell an operator if the browser distrusts this site’s certificate.';
 const NO_SERVER = 'The servers do not answer.';
 
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
@@ -55,7 +57,8 @@ export const hasWebPush = () => Boolean(account?.endpoint && !account.off && !ac
 
 // obstacle says why this device cannot subscribe, whatever its user does here.
 export function obstacle() {
-  if (!hasAccountSettings()) return 'For notifications with Parley closed, an operator has to upgrade the servers, and run parleyd upgrade.';
+  if (!hasAccountSettings())
+    return 'For notifications with Parley closed, an operator has to upgrade the servers, and run parleyd upgrade.';
   if (account?.off) return new Refusal('E_PUSH_OFF').message;
   if (!workers) return NO_WORKER;
   return window.PushManager ? '' : 'This browser has no Web Push.';
@@ -72,7 +75,9 @@ async function inTime(work, why, asks = false) {
     await sleep(WAIT_MS);
     throw new Error(why);
   };
-  return Promise.race([work, late()]).finally(() => { isDone = true; });
+  return Promise.race([work, late()]).finally(() => {
+    isDone = true;
+  });
 }
 
 /** @param {ArrayBuffer | null} bytes */
@@ -82,7 +87,8 @@ const encoded = (bytes) => base64(new Uint8Array(bytes ?? new ArrayBuffer(0)));
 const keyBytes = (key) => Uint8Array.from(atob(key.replaceAll('-', '+').replaceAll('_', '/')), (c) => c.charCodeAt(0));
 
 /** @param {PushSubscription} subscription @param {string} key */
-const isMadeFor = ({ options }, key) => !options.applicationServerKey || encoded(options.applicationServerKey) === base64(keyBytes(key));
+const isMadeFor = ({ options }, key) =>
+  !options.applicationServerKey || encoded(options.applicationServerKey) === base64(keyBytes(key));
 
 /** serverKey has the cluster make its key, if it has none yet. @returns {Promise<string>} */
 async function serverKey(tries = 10) {
@@ -98,14 +104,22 @@ async function serverKey(tries = 10) {
 // prepare is called when a button that turns notifications on is shown. Its click can then subscribe without waiting for a server.
 export async function prepare() {
   await whenFresh();
-  if (account && !account.serverKey && !obstacle() && permission() && permission() !== 'denied') await serverKey().then(refresh, () => {});
+  if (account && !account.serverKey && !obstacle() && permission() && permission() !== 'denied')
+    await serverKey().then(refresh, () => {});
 }
 
 /** @param {PushManager} manager @param {string} key */
 function subscribeBrowser(manager, key) {
-  const subscribing = manager.subscribe({ userVisibleOnly: true, applicationServerKey: keyBytes(key) }).catch((/** @type {Error} */ error) => {
-    throw Object.assign(new Error(`${error.name === 'AbortError' ? NO_SERVICE : 'The browser has not subscribed.'} It says: ${error.message}`), { name: error.name });
-  });
+  const subscribing = manager
+    .subscribe({ userVisibleOnly: true, applicationServerKey: keyBytes(key) })
+    .catch((/** @type {Error} */ error) => {
+      throw Object.assign(
+        new Error(
+          `${error.name === 'AbortError' ? NO_SERVICE : 'The browser has not subscribed.'} It says: ${error.message}`,
+        ),
+        { name: error.name },
+      );
+    });
   return inTime(subscribing, NO_SERVICE, true).catch((error) => {
     subscribing.then(reconcileSoon, () => {}); // it may still succeed
     throw error;
@@ -118,7 +132,8 @@ const unsubscribeBrowser = async (subscription) => subscription && inTime(subscr
 // countRepair refuses one attempt too many to get a new subscription. A click on Turn on, and signing out, begin the count anew.
 function countRepair() {
   const recent = (memory().repairs ?? []).filter((date) => Math.abs(Date.now() - date) < 3600000);
-  if (recent.length >= REPAIRS_PER_HOUR) throw new Error(failure() || 'The browser’s push service keeps dropping this device. Choose Try again.');
+  if (recent.length >= REPAIRS_PER_HOUR)
+    throw new Error(failure() || 'The browser’s push service keeps dropping this device. Choose Try again.');
   memorize({ repairs: [...recent, Date.now()] });
 }
 
@@ -128,7 +143,7 @@ async function reconcile(asked, gone) {
   const wanted = choice() === 'on' && permission() === 'granted';
   if (wanted && !hasAccountSettings()) return; // this server may only be catching up
   const manager = (wanted ? await inTime(workers.ready, NO_WORKER) : registration)?.pushManager;
-  const held = manager && await inTime(manager.getSubscription(), NO_SERVICE);
+  const held = manager && (await inTime(manager.getSubscription(), NO_SERVICE));
   if (!manager || (!wanted && !held && !memory().endpoint)) return;
   // another tab may just have changed it
   const cluster = hasAccountSettings() ? (await askNow({ showNotify: {} })).notify : null;
@@ -146,10 +161,14 @@ async function reconcile(asked, gone) {
  * @param {boolean} asked @param {string} [gone]
  */
 async function keepSubscribed(manager, held, cluster, asked, gone) {
-  const { device, hello: { epoch } } = state;
+  const {
+    device,
+    hello: { epoch },
+  } = state;
   const key = await inTime(serverKey(), NO_SERVER);
   const fitting = held && held.endpoint !== gone && isMadeFor(held, key) ? held : null;
-  if (fitting?.endpoint === cluster.endpoint) return memorize({ endpoint: cluster.endpoint, device, epoch, failure: '' });
+  if (fitting?.endpoint === cluster.endpoint)
+    return memorize({ endpoint: cluster.endpoint, device, epoch, failure: '' });
   const known = memory();
   // A subscription that the cluster had once is gone at the push service, or may still get what was sent to another account.
   const usable = fitting?.endpoint === known.endpoint ? null : fitting;
@@ -158,7 +177,7 @@ async function keepSubscribed(manager, held, cluster, asked, gone) {
   try {
     if (!usable && !asked) countRepair();
     if (!usable) await unsubscribeBrowser(held);
-    await subscribeCluster(usable ?? await subscribeBrowser(manager, key), key);
+    await subscribeCluster(usable ?? (await subscribeBrowser(manager, key)), key);
   } catch (error) {
     // Now the page has to notify. Not before: a Subscribe takes over the messages that wait, and this drops them.
     if (cluster.endpoint) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
@@ -168,7 +187,7 @@ async function keepSubscribed(manager, held, cluster, asked, gone) {
 
 /** @param {PushSubscription} subscription @param {string} key */
 async function subscribeCluster(subscription, key) {
-  if (isOver) return void await unsubscribeBrowser(subscription);
+  if (isOver) return void (await unsubscribeBrowser(subscription));
   const { endpoint } = subscription;
   const keys = { publicKey: encoded(subscription.getKey('p256dh')), auth: encoded(subscription.getKey('auth')) };
   await inTime(runNow({ subscribe: { endpoint, ...keys, serverKey: key, page: location.origin } }), NO_SERVER);
@@ -198,8 +217,12 @@ export async function turnOn() {
   store('notify', 'on'); // before the subscription exists, or another tab would end it
   memorize({ failure: '', repairs: [] });
   const isReady = !obstacle() && registration && account?.serverKey;
-  const asking = isReady && registration ? subscribeBrowser(registration.pushManager, isReady) : Notification.requestPermission();
-  const error = await asking.then(() => null, (/** @type {Error} */ thrown) => thrown);
+  const asking =
+    isReady && registration ? subscribeBrowser(registration.pushManager, isReady) : Notification.requestPermission();
+  const error = await asking.then(
+    () => null,
+    (/** @type {Error} */ thrown) => thrown,
+  );
   if (permission() !== 'granted') {
     store('notify', before);
     settingsChanged();
@@ -247,10 +270,14 @@ workers?.ready.then((ready) => {
   reconcileSoon();
 });
 workers?.addEventListener('message', ({ data }) => data?.subscriptionChanged && reconcileSoon());
-navigator.permissions?.query({ name: 'notifications' }).then((status) => status.addEventListener('change', () => {
-  settingsChanged();
-  if (permission() !== 'granted') reconcileSoon();
-}), () => {});
+navigator.permissions?.query({ name: 'notifications' }).then(
+  (status) =>
+    status.addEventListener('change', () => {
+      settingsChanged();
+      if (permission() !== 'granted') reconcileSoon();
+    }),
+  () => {},
+);
 addEventListener('storage', ({ key }) => (key === MEMORY || key?.endsWith('/notify')) && settingsChanged());
 for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, reconcileSoon);
 on('ended', () => forgetDevice().catch(() => {})); // the cluster sends nothing to an ended device anyway

@@ -1,15 +1,50 @@
 // The dialog Notifications, the offer after a first message, and the sign of a pause in the sidebar.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { $, button, checkbox, dialog, el, field, fill, focusKeeper, form, icon, inputOf, toast } from '../../lib/dom.js';
+import {
+  $,
+  button,
+  checkbox,
+  dialog,
+  el,
+  field,
+  fill,
+  focusKeeper,
+  form,
+  icon,
+  inputOf,
+  toast,
+} from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { hasLevel8, on, state, store, stored } from '../../lib/state.js';
 import { call } from '../../net/connection.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { textsIn } from '../../net/sender.js';
 import { clock, dateAndTime } from '../../chat/text.js';
-import { PAUSED_FOR_EVER, account, changeSettings, hasAccountSettings, isPaused, isSilent, onSettings, settings, settingsChanged, whenFresh } from './account.js';
-import { choice, endWebPush, failure, hasWebPush, isOn, obstacle, permission, prepare, replaceSubscription, turnOn } from './device.js';
+import {
+  PAUSED_FOR_EVER,
+  account,
+  changeSettings,
+  hasAccountSettings,
+  isPaused,
+  isSilent,
+  onSettings,
+  settings,
+  settingsChanged,
+  whenFresh,
+} from './account.js';
+import {
+  choice,
+  endWebPush,
+  failure,
+  hasWebPush,
+  isOn,
+  obstacle,
+  permission,
+  prepare,
+  replaceSubscription,
+  turnOn,
+} from './device.js';
 import { show } from './shown.js';
 
 const MORNING = 8; // the hour at which a pause until tomorrow ends
@@ -52,17 +87,42 @@ const named = (id, control) => Object.assign(control, { id: `notify-${id}` });
 export function showNotifications() {
   parts = [];
   const tested = el('p', { id: 'notify-test', role: 'status' });
-  dialog('Notifications',
-    el('p.hint', 'You are notified of direct messages, mentions, and threads that you follow. Change that for a conversation under its Details.'),
-    section('device', 'On this device', part(el('div', { role: 'status' }), describeDevice, ({ text, why }) => [el('p', text), why && el('p.why', why)]),
-      part(el('div.buttons'), describeButtons, (facts) => renderButtons(facts, tested)), tested,
-      !state.hello.policy.multiLogin && el('p.hint', 'This cluster allows one device at a time. Once you sign in on another, this one gets no notifications.')),
-    hasAccountSettings() ? [
-      section('pause', 'Pause on all devices', part(el('div.notify'), describePause, renderPause)),
-      section('quiet', 'Quiet hours', part(el('div.notify'), describeHours, renderHours), part(el('p.hint', { role: 'status' }), describeQuiet, String),
-        hasLevel8() && renderDays()),
-      section('text', 'Privacy', part(el('div'), () => settings().hideText, renderHideText)),
-    ] : el('p.hint', 'A pause, quiet hours and hiding the text also need upgraded servers.'));
+  dialog(
+    'Notifications',
+    el(
+      'p.hint',
+      'You are notified of direct messages, mentions, and threads that you follow. Change that for a conversation under its Details.',
+    ),
+    section(
+      'device',
+      'On this device',
+      part(el('div', { role: 'status' }), describeDevice, ({ text, why }) => [el('p', text), why && el('p.why', why)]),
+      part(el('div.buttons'), describeButtons, (facts) => renderButtons(facts, tested)),
+      tested,
+      !state.hello.policy.multiLogin &&
+        el(
+          'p.hint',
+          'This cluster allows one device at a time. Once you sign in on another, this one gets no notifications.',
+        ),
+    ),
+    hasAccountSettings()
+      ? [
+          section('pause', 'Pause on all devices', part(el('div.notify'), describePause, renderPause)),
+          section(
+            'quiet',
+            'Quiet hours',
+            part(el('div.notify'), describeHours, renderHours),
+            part(el('p.hint', { role: 'status' }), describeQuiet, String),
+            hasLevel8() && renderDays(),
+          ),
+          section(
+            'text',
+            'Privacy',
+            part(el('div'), () => settings().hideText, renderHideText),
+          ),
+        ]
+      : el('p.hint', 'A pause, quiet hours and hiding the text also need upgraded servers.'),
+  );
   $('dialog-title').focus(); // not a field of the quiet hours, far below
   prepare();
 }
@@ -70,21 +130,40 @@ export function showNotifications() {
 function describeDevice() {
   const off = (/** @type {string} */ why) => ({ text: 'Notifications are off.', why });
   if (needsHomeScreen()) {
-    return off('An iPhone or iPad notifies only from the Home Screen. Tap Share, then Add to Home Screen. Open Parley from there, sign in, and come back to this dialog.');
+    return off(
+      'An iPhone or iPad notifies only from the Home Screen. Tap Share, then Add to Home Screen. Open Parley from there, sign in, and come back to this dialog.',
+    );
   }
   if (!permission()) return off('This browser has no notifications.');
   if (permission() === 'denied') {
-    return off('The browser blocks notifications of this site. Allow them behind the icon beside the address, or for an installed Parley in the system’s settings. Private windows may have none.');
+    return off(
+      'The browser blocks notifications of this site. Allow them behind the icon beside the address, or for an installed Parley in the system’s settings. Private windows may have none.',
+    );
   }
   if (!isOn()) return off(obstacle() && `They can work only while Parley is open. ${obstacle()}`);
-  if (hasWebPush() && untaken) return { text: 'Notifications are on, but the servers cannot reach this device.', why: `${untaken} Until then, choose Only while Parley is open.` };
+  if (hasWebPush() && untaken)
+    return {
+      text: 'Notifications are on, but the servers cannot reach this device.',
+      why: `${untaken} Until then, choose Only while Parley is open.`,
+    };
   if (hasWebPush()) {
     const delay = count(Math.round((account?.delayMs ?? 0) / 1000), 'second');
-    return { text: `Notifications are on, also when Parley is closed. They come for what you have not read anywhere within ${delay}.`, why: '' };
+    return {
+      text: `Notifications are on, also when Parley is closed. They come for what you have not read anywhere within ${delay}.`,
+      why: '',
+    };
   }
-  const restored = account?.unconfirmed && 'The cluster was restored from a backup. It pushes nothing until an operator has confirmed that.';
-  const plain = location.protocol !== 'https:' ? ' This page has no HTTPS, which some browsers and push services need. An operator can give it a domain.' : '';
-  return { text: 'Notifications are on, but only while Parley is open.', why: obstacle() || restored || (failure() && failure() + plain) };
+  const restored =
+    account?.unconfirmed &&
+    'The cluster was restored from a backup. It pushes nothing until an operator has confirmed that.';
+  const plain =
+    location.protocol !== 'https:'
+      ? ' This page has no HTTPS, which some browsers and push services need. An operator can give it a domain.'
+      : '';
+  return {
+    text: 'Notifications are on, but only while Parley is open.',
+    why: obstacle() || restored || (failure() && failure() + plain),
+  };
 }
 
 function describeButtons() {
@@ -102,7 +181,7 @@ function renderButtons(facts, tested) {
     fill(tested, permission() === 'default' && ANSWER);
     let said = '';
     try {
-      said = await action() || '';
+      said = (await action()) || '';
     } finally {
       if (mine === actions) fill(tested, said);
     }
@@ -111,8 +190,21 @@ function renderButtons(facts, tested) {
     facts.start && named('switch', button(facts.start, reporting(turnOnAndTest), '.primary')),
     facts.isOn && [
       named('send', button('Send a test', reporting(sendTest))),
-      facts.hasWebPush && named('switch', button('Only while Parley is open', reporting(() => endWebPush('page')))),
-      named(facts.start || facts.hasWebPush ? 'off' : 'switch', button('Turn off', reporting(() => endWebPush('off')))),
+      facts.hasWebPush &&
+        named(
+          'switch',
+          button(
+            'Only while Parley is open',
+            reporting(() => endWebPush('page')),
+          ),
+        ),
+      named(
+        facts.start || facts.hasWebPush ? 'off' : 'switch',
+        button(
+          'Turn off',
+          reporting(() => endWebPush('off')),
+        ),
+      ),
     ],
   ];
 }
@@ -125,7 +217,8 @@ async function turnOnAndTest() {
 }
 
 async function sendTest() {
-  const advice = 'If nothing appears, allow this browser to notify in the system’s settings, and turn off Do Not Disturb.';
+  const advice =
+    'If nothing appears, allow this browser to notify in the system’s settings, and turn off Do Not Disturb.';
   if (!hasWebPush()) {
     await show('Parley', 'This is a test. Notifications work while Parley is open.', 'test');
     return `The page has shown a notification. ${advice}`;
@@ -146,7 +239,8 @@ function describePause() {
   const until = settings().pausedUntil;
   if (!isPaused()) return '';
   if (until >= Math.min(PAUSED_FOR_EVER, 8.64e15)) return 'until you resume'; // no Date is later
-  const isOn = (/** @type {number} */ days) => new Date(until).toDateString() === new Date(new Date().setHours(24 * days)).toDateString();
+  const isOn = (/** @type {number} */ days) =>
+    new Date(until).toDateString() === new Date(new Date().setHours(24 * days)).toDateString();
   return `until ${isOn(0) ? clock(until) : isOn(1) ? `tomorrow, ${clock(until)}` : dateAndTime(until)}`;
 }
 
@@ -157,9 +251,27 @@ const nextMorning = () => new Date().setHours(new Date().getHours() < 4 ? MORNIN
 function renderPause(until) {
   /** @param {string} label @param {() => number} end */
   const pause = (label, end) => button(label, () => changeSettings('pause', { pausedUntil: end() }));
-  if (until) return [el('p', `Paused ${until}. Afterwards you are notified of what you have not read.`), el('div.buttons', named('first-pause', pause('Resume', () => 0)))];
-  return el('div.buttons', named('first-pause', pause('30 minutes', () => Date.now() + 1800000)), pause('1 hour', () => Date.now() + 3600000),
-    pause('Until tomorrow', nextMorning), pause('Until I resume', () => PAUSED_FOR_EVER));
+  if (until)
+    return [
+      el('p', `Paused ${until}. Afterwards you are notified of what you have not read.`),
+      el(
+        'div.buttons',
+        named(
+          'first-pause',
+          pause('Resume', () => 0),
+        ),
+      ),
+    ];
+  return el(
+    'div.buttons',
+    named(
+      'first-pause',
+      pause('30 minutes', () => Date.now() + 1800000),
+    ),
+    pause('1 hour', () => Date.now() + 3600000),
+    pause('Until tomorrow', nextMorning),
+    pause('Until I resume', () => PAUSED_FOR_EVER),
+  );
 }
 
 const describeHours = () => [settings().quietFrom, settings().quietTo];
@@ -168,8 +280,13 @@ function describeQuiet() {
   const { quietFrom, quietTo, zone } = settings();
   if (quietFrom === quietTo) return '';
   const written = (/** @type {number} */ minutes) => clock(new Date(2000, 0, 1, 0, minutes));
-  return [`Quiet from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}.`, isSilent() && !isPaused() && 'It is quiet now.',
-    zone !== ownZone() && `Save changes the zone to this device’s, ${ownZone()}.`].filter(Boolean).join(' ');
+  return [
+    `Quiet from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}.`,
+    isSilent() && !isPaused() && 'It is quiet now.',
+    zone !== ownZone() && `Save changes the zone to this device’s, ${ownZone()}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 /** @param {number} quietFrom @param {number} quietTo */
@@ -183,7 +300,8 @@ let changing = Promise.resolve();
  * changeQuiet makes one change after the other, because a command has the hours and all days.
  * @param {(present: Received.NotifySettings) => Sent.NotifySettings} change
  */
-const changeQuiet = (change) => changing = changing.catch(() => {}).then(() => changeSettings('quiet', { ...settings(), ...change(settings()) }));
+const changeQuiet = (change) =>
+  (changing = changing.catch(() => {}).then(() => changeSettings('quiet', { ...settings(), ...change(settings()) })));
 
 const NO_DAYS = 128; // chat.NoQuietDays
 
@@ -191,14 +309,26 @@ const NO_DAYS = 128; // chat.NoQuietDays
 function renderDay(day) {
   const bit = 1 << day;
   /** @param {boolean} isQuiet */
-  const set = (isQuiet) => changeQuiet(({ quietFrom, quietTo, quietDays }) => (
-    { quietDays: isQuiet ? quietDays | bit : quietDays & ~bit || NO_DAYS, ...(quietFrom === quietTo && here()) }));
+  const set = (isQuiet) =>
+    changeQuiet(({ quietFrom, quietTo, quietDays }) => ({
+      quietDays: isQuiet ? quietDays | bit : quietDays & ~bit || NO_DAYS,
+      ...(quietFrom === quietTo && here()),
+    }));
   const label = new Date(2023, 0, 1 + day).toLocaleDateString('en', { weekday: 'short' });
-  return part(el('span'), () => Boolean(settings().quietDays & bit),
-    (checked) => checkbox(label, 'day', { id: `notify-day-${day}`, checked, onchange: (event) => toggled(event, set(inputOf(event).checked)) }));
+  return part(
+    el('span'),
+    () => Boolean(settings().quietDays & bit),
+    (checked) =>
+      checkbox(label, 'day', {
+        id: `notify-day-${day}`,
+        checked,
+        onchange: (event) => toggled(event, set(inputOf(event).checked)),
+      }),
+  );
 }
 
-const renderDays = () => el('fieldset', el('legend', 'No notifications all day on'), [1, 2, 3, 4, 5, 6, 0].map(renderDay));
+const renderDays = () =>
+  el('fieldset', el('legend', 'No notifications all day on'), [1, 2, 3, 4, 5, 6, 0].map(renderDay));
 
 const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -206,15 +336,28 @@ const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 function renderHours([quietFrom, quietTo]) {
   const isSet = quietFrom !== quietTo;
   const box = checkbox('No notifications at certain hours of each day', 'quiet', {
-    id: 'notify-quiet-box', checked: isSet, onchange: (event) => toggled(event, isSet ? setQuiet(0, 0) : setQuiet(22 * 60, MORNING * 60)),
+    id: 'notify-quiet-box',
+    checked: isSet,
+    onchange: (event) => toggled(event, isSet ? setQuiet(0, 0) : setQuiet(22 * 60, MORNING * 60)),
   });
   if (!isSet) return box;
   /** @param {string} label @param {string} name @param {number} minutes */
-  const time = (label, name, minutes) => field(label, name, { id: `notify-${name}`, type: 'time', value: new Date(minutes * 60000).toISOString().slice(11, 16) });
-  const hours = form([time('From', 'from', quietFrom), time('To', 'to', quietTo)], 'Save', async ({ from, to }) => {
-    if (from === to) throw Object.assign(new Error('Quiet hours must end at another time than they begin.'), { field: 'to' });
-    await setQuiet(minutesOf(from), minutesOf(to));
-  }, '');
+  const time = (label, name, minutes) =>
+    field(label, name, {
+      id: `notify-${name}`,
+      type: 'time',
+      value: new Date(minutes * 60000).toISOString().slice(11, 16),
+    });
+  const hours = form(
+    [time('From', 'from', quietFrom), time('To', 'to', quietTo)],
+    'Save',
+    async ({ from, to }) => {
+      if (from === to)
+        throw Object.assign(new Error('Quiet hours must end at another time than they begin.'), { field: 'to' });
+      await setQuiet(minutesOf(from), minutesOf(to));
+    },
+    '',
+  );
   named('save', /** @type {HTMLButtonElement} */ (hours.lastChild));
   return [box, hours];
 }
@@ -225,7 +368,9 @@ const minutesOf = (time) => Number(time.slice(0, 2)) * 60 + Number(time.slice(3,
 /** @param {boolean} checked */
 function renderHideText(checked) {
   return checkbox('Hide the text: show only who wrote, and where', 'hide', {
-    id: 'notify-hide', checked, onchange: (event) => toggled(event, changeSettings('text', { hideText: inputOf(event).checked })),
+    id: 'notify-hide',
+    checked,
+    onchange: (event) => toggled(event, changeSettings('text', { hideText: inputOf(event).checked })),
   });
 }
 
@@ -244,14 +389,23 @@ $('account').before(paused);
 function renderPaused() {
   const until = describePause();
   paused.hidden = !until;
-  if (paused.title !== until) fill(Object.assign(paused, { title: until }), icon(BELL_OFF), el('span', 'Notifications paused ', el('small', until)));
+  if (paused.title !== until)
+    fill(
+      Object.assign(paused, { title: until }),
+      icon(BELL_OFF),
+      el('span', 'Notifications paused ', el('small', until)),
+    );
 }
 
 const offer = el('div', { role: 'status' });
 $('notice').before(offer);
 
-const isWorthOffering = () => !choice() && !stored('offered')
-  && (needsHomeScreen() || permission() === 'default' || (permission() === 'granted' && !obstacle() && !account?.endpoint));
+const isWorthOffering = () =>
+  !choice() &&
+  !stored('offered') &&
+  (needsHomeScreen() ||
+    permission() === 'default' ||
+    (permission() === 'granted' && !obstacle() && !account?.endpoint));
 
 function dismissOffer() {
   store('offered', 'yes');
@@ -267,7 +421,18 @@ async function acceptOffer() {
   fill(offer);
   if (hasWebPush() && !untaken) return toast('Notifications are on. Pause them or turn them off under Settings.');
   // No dialog opens by itself: the user may be writing by now.
-  fill(offer, el('div.offer.outcome', el('p', describeDevice().text), el('div.buttons', button('Why?', explainOffer), button('Dismiss', () => fill(offer), '.quiet'))));
+  fill(
+    offer,
+    el(
+      'div.offer.outcome',
+      el('p', describeDevice().text),
+      el(
+        'div.buttons',
+        button('Why?', explainOffer),
+        button('Dismiss', () => fill(offer), '.quiet'),
+      ),
+    ),
+  );
 }
 
 function explainOffer() {
@@ -277,11 +442,27 @@ function explainOffer() {
 
 // Somebody who has just sent a message waits for an answer.
 on('outbox', async (box) => {
-  if (offer.firstChild || !navigator.userActivation?.hasBeenActive || document.hidden || !textsIn(box).some((line) => !line.code)) return;
+  if (
+    offer.firstChild ||
+    !navigator.userActivation?.hasBeenActive ||
+    document.hidden ||
+    !textsIn(box).some((line) => !line.code)
+  )
+    return;
   await whenFresh();
   if (offer.firstChild || !isWorthOffering()) return;
-  fill(offer, el('div.offer', el('p', 'Get notified when somebody answers?'),
-    el('div.buttons', button(needsHomeScreen() ? 'Show me how' : 'Turn on notifications', acceptOffer), button('No thanks', dismissOffer, '.quiet'))));
+  fill(
+    offer,
+    el(
+      'div.offer',
+      el('p', 'Get notified when somebody answers?'),
+      el(
+        'div.buttons',
+        button(needsHomeScreen() ? 'Show me how' : 'Turn on notifications', acceptOffer),
+        button('No thanks', dismissOffer, '.quiet'),
+      ),
+    ),
+  );
   prepare();
 });
 

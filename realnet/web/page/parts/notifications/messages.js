@@ -36,7 +36,9 @@ const isWanted = (id) => isPagesTurn() && alertsOf(id) !== 'mute';
 const isOpen = (id) => document.hasFocus() && state.open?.id === id;
 
 /** In a narrow window a thread covers its conversation. @param {Message} m */
-const isInSight = (m) => isOpen(m.conversation) && ((state.thread > 0 && state.thread === rootOf(m)) || (isShownIn(0, m) && panes.timeline.isInSight()));
+const isInSight = (m) =>
+  isOpen(m.conversation) &&
+  ((state.thread > 0 && state.thread === rootOf(m)) || (isShownIn(0, m) && panes.timeline.isInSight()));
 
 /** @param {{name: string}} c */
 const isShared = (c) => isRoom(c) || isGroup(c);
@@ -54,10 +56,12 @@ function isFirstSight({ index }) {
  * @param {{id: number, name: string}} c @param {Message[]} messages
  */
 async function worthTelling(c, messages) {
-  const fresh = messages.filter((m) => isFirstSight(m) && m.author !== state.me.uid && m.body && !m.notice && !isInSight(m));
+  const fresh = messages.filter(
+    (m) => isFirstSight(m) && m.author !== state.me.uid && m.body && !m.notice && !isInSight(m),
+  );
   if (!isWanted(c.id)) return [];
   const doubtful = fresh.filter((m) => levelOf(c) === 'mentions' || m.placement === 'PLACEMENT_THREAD');
-  const personal = [...await mentioning(c, doubtful), ...await followed(doubtful)];
+  const personal = [...(await mentioning(c, doubtful)), ...(await followed(doubtful))];
   const wanted = fresh.filter((m) => !doubtful.includes(m) || personal.includes(m));
   // their direct messages do not arrive
   const blocked = wanted.length > 0 && isShared(c) ? (await ask({ listBlocked: {} })).page.names : [];
@@ -70,12 +74,19 @@ async function worthTelling(c, messages) {
  * @param {{id: number, name: string}} c @param {Message[]} messages
  */
 async function mentioning(c, messages) {
-  const toAll = (/** @type {Message} */ m) => hasBroadcasts() && (broadcastIn(m.body) ?? 'here') !== 'here' && isShared(c);
+  const toAll = (/** @type {Message} */ m) =>
+    hasBroadcasts() && (broadcastIn(m.body) ?? 'here') !== 'here' && isShared(c);
   // 0: a warning of the servers
   const named = messages.filter((m) => m.author === 0 || toAll(m) || mentions(m.body, state.me.name));
-  const others = messages.filter((m) => !named.includes(m) && hasBroadcasts() && (broadcastIn(m.body) || (m.replyTo && !rootOf(m))));
+  const others = messages.filter(
+    (m) => !named.includes(m) && hasBroadcasts() && (broadcastIn(m.body) || (m.replyTo && !rootOf(m))),
+  );
   const before = (others.at(-1)?.index ?? 0) + 1;
-  const reply = others.length > 0 && await ask({ listMessages: { kind: 'LIST_KIND_MENTIONS', before, limit: others.length > 1 ? 100 : 1 } }).catch(() => null);
+  const reply =
+    others.length > 0 &&
+    (await ask({ listMessages: { kind: 'LIST_KIND_MENTIONS', before, limit: others.length > 1 ? 100 : 1 } }).catch(
+      () => null,
+    ));
   return [...named, ...others.filter((m) => reply && reply.found.hits.some((hit) => hit.message?.index === m.index))];
 }
 
@@ -93,7 +104,11 @@ async function followed(messages) {
 const notify = (...values) => show(...values).catch(() => {});
 
 /** @param {Message} m */
-const subjectOf = (m) => ({ conversation: m.conversation, seq: m.seq, root: m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0 });
+const subjectOf = (m) => ({
+  conversation: m.conversation,
+  seq: m.seq,
+  root: m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0,
+});
 
 /** @param {Message} m */
 const textOf = (m) => (settings().hideText ? 'New message' : plainText(summaryOf(m)));
@@ -101,7 +116,13 @@ const textOf = (m) => (settings().hideText ? 'New message' : plainText(summaryOf
 /** @param {Message} m @param {string} room or group */
 function showMessage(m, room) {
   const place = room && ` in ${titleOf({ name: room })}`;
-  notify(`${labelOf(m.name)}${rootOf(m) ? ' replied' : ''}${place}`, textOf(m), `${m.index}`, subjectOf(m), linkToMessage(m));
+  notify(
+    `${labelOf(m.name)}${rootOf(m) ? ' replied' : ''}${place}`,
+    textOf(m),
+    `${m.index}`,
+    subjectOf(m),
+    linkToMessage(m),
+  );
 }
 
 /**
@@ -111,17 +132,31 @@ function showMessage(m, room) {
 async function tellMissed(c, isMissed) {
   // the room may be gone
   const reply = await ask({ history: { conversation: c.id, latest: true, limit: LOOK_BACK } }).catch(() => null);
-  const missed = reply ? threadMessages(reply.thread).filter((m) => (m.seq > c.read || m.placement === 'PLACEMENT_THREAD') && isMissed(m)) : [];
+  const missed = reply
+    ? threadMessages(reply.thread).filter((m) => (m.seq > c.read || m.placement === 'PLACEMENT_THREAD') && isMissed(m))
+    : [];
   const messages = await worthTelling(c, missed);
   const last = messages.at(-1);
   const hasOlder = missed.length === LOOK_BACK;
   if (last && messages.length > 1) {
     const heading = `${hasOlder ? 'At least ' : ''}${count(messages.length, 'new message')} ${isShared(c) ? 'in' : 'from'} ${titleOf(c)}`;
-    notify(heading, `${labelOf(last.name)}: ${textOf(last)}`, `${last.index}`, subjectOf(last), messages.every(rootOf) ? linkToMessage(last) : linkTo(c.id));
+    notify(
+      heading,
+      `${labelOf(last.name)}: ${textOf(last)}`,
+      `${last.index}`,
+      subjectOf(last),
+      messages.every(rootOf) ? linkToMessage(last) : linkTo(c.id),
+    );
   } else if (last) {
     showMessage(last, isShared(c) ? c.name : '');
   } else if (hasOlder && c.mentions > 0 && !(isOpen(c.id) && panes.timeline.isInSight())) {
-    notify(titleOf(c), count(c.mentions, 'unread mention'), `${c.lastIndex}`, { conversation: c.id, seq: c.last }, linkTo(c.id));
+    notify(
+      titleOf(c),
+      count(c.mentions, 'unread mention'),
+      `${c.lastIndex}`,
+      { conversation: c.id, seq: c.last },
+      linkTo(c.id),
+    );
   } else {
     return false;
   }
@@ -134,12 +169,18 @@ async function closeGap() {
   if (!gapAfter || !isListed || (isSilent() && isPagesTurn())) return;
   const after = gapAfter;
   gapAfter = 0;
-  const waiting = joined().filter((c) => c.lastIndex > after && isWanted(c.id) && c.unread > 0)
+  const waiting = joined()
+    .filter((c) => c.lastIndex > after && isWanted(c.id) && c.unread > 0)
     .filter((c) => levelOf(c) === 'all' || c.mentions > 0 || c.unreadReplies > 0)
     .sort((a, b) => Number(isRoom(a)) - Number(isRoom(b)) || b.mentions - a.mentions || b.lastIndex - a.lastIndex);
   let told = 0;
   for (const [i, c] of waiting.entries()) {
-    if (told === MAX_CONVERSATIONS) return notify(`New messages in ${count(waiting.length - i, 'more conversation')}`, waiting.slice(i).map(titleOf).join(', '), 'summary');
+    if (told === MAX_CONVERSATIONS)
+      return notify(
+        `New messages in ${count(waiting.length - i, 'more conversation')}`,
+        waiting.slice(i).map(titleOf).join(', '),
+        'summary',
+      );
     if (await tellMissed(c, (m) => m.index > after)) told++;
   }
 }

@@ -22,7 +22,7 @@ let closeTimer = 0;
 
 // allShown goes by the tag where a browser has dropped the data of a push.
 async function allShown() {
-  const pushed = await registration?.getNotifications?.().catch(() => []) ?? [];
+  const pushed = (await registration?.getNotifications?.().catch(() => [])) ?? [];
   /** @type {(n: Notification) => Subject} */
   const subjectOf = (n) => n.data ?? { conversation: Number(n.tag.match(/^c(\d+)$/)?.[1]) };
   return [...own, ...pushed.map((n) => /** @type {const} */ ([n, subjectOf(n)]))];
@@ -53,11 +53,17 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
     };
   } catch {
     // a phone
-    if (!registration) throw new Error('This browser does not let Parley show notifications. Leave the private window, if this is one.');
-    await registration.showNotification(title, { ...options, badge: '/icons/badge.png', data: { account: state.me.uid, link, ...subject } });
+    if (!registration)
+      throw new Error('This browser does not let Parley show notifications. Leave the private window, if this is one.');
+    await registration.showNotification(title, {
+      ...options,
+      badge: '/icons/badge.png',
+      data: { account: state.me.uid, link, ...subject },
+    });
   }
   const { conversation, seq = 0 } = subject;
-  for (const [other, s] of await allShown()) if (conversation && s.conversation === conversation && (s.seq ?? 0) < seq) close(other);
+  for (const [other, s] of await allShown())
+    if (conversation && s.conversation === conversation && (s.seq ?? 0) < seq) close(other);
   closeReadSoon();
 }
 
@@ -82,7 +88,8 @@ async function isRead({ conversation, seq, root }) {
 async function closeRead() {
   closeTimer = 0;
   for (const [notification, subject] of await allShown()) {
-    if (notification.tag === 'summary' ? document.hasFocus() && signs.badge === 0 : await isRead(subject)) close(notification);
+    if (notification.tag === 'summary' ? document.hasFocus() && signs.badge === 0 : await isRead(subject))
+      close(notification);
   }
 }
 
@@ -112,17 +119,32 @@ const countOnIcon = () => state.online && showBadge(signs.badge);
 on('seen', (replies) => {
   closeAll(({ conversation, seq }) => replies.some((m) => m.conversation === conversation && m.seq === seq));
   const c = joined().find(({ id }) => id === replies[0].conversation);
-  const unmarked = replies.filter((m) => account && c && rootOf(m) && m.seq > c.read && m.author !== state.me.uid
-    && (c.mentions > 0 || m.placement !== 'PLACEMENT_THREAD') && !takeActivity({ conversation: c.id, seq: m.replyTo }).following);
+  const unmarked = replies.filter(
+    (m) =>
+      account &&
+      c &&
+      rootOf(m) &&
+      m.seq > c.read &&
+      m.author !== state.me.uid &&
+      (c.mentions > 0 || m.placement !== 'PLACEMENT_THREAD') &&
+      !takeActivity({ conversation: c.id, seq: m.replyTo }).following,
+  );
   for (const m of new Map(unmarked.map((reply) => [reply.replyTo, reply])).values()) {
     // at worst it is pushed
-    run({ markThread: { in: { id: m.conversation }, root: m.replyTo, seq: m.seq } }, null, aboutMessage(m)).catch(() => {});
+    run({ markThread: { in: { id: m.conversation }, root: m.replyTo, seq: m.seq } }, null, aboutMessage(m)).catch(
+      () => {},
+    );
   }
 });
 
 // An edit erases the text that a notification shows, too.
-on('push', ({ event, message: m }) => m && (m.unsent || event.kind === 'EVENT_KIND_EDIT')
-  && closeAll(({ conversation, seq }) => conversation === m.conversation && seq === m.seq));
+on(
+  'push',
+  ({ event, message: m }) =>
+    m &&
+    (m.unsent || event.kind === 'EVENT_KIND_EDIT') &&
+    closeAll(({ conversation, seq }) => conversation === m.conversation && seq === m.seq),
+);
 on('erased', closeErased);
 on('reconnected', closeErased);
 on('changed', (c) => (c.member ? closeReadSoon() : closeAll(({ conversation }) => conversation === c.id)));

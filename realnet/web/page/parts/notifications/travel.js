@@ -22,7 +22,8 @@ function render() {
   const { quietFrom, quietTo, quietDays, zone } = settings();
   const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
   const zones = `${zone} ${here}`;
-  const wanted = (quietFrom !== quietTo || quietDays) && stored('kept zone') !== zones && hasOtherTime(zone) ? zones : '';
+  const wanted =
+    (quietFrom !== quietTo || quietDays) && stored('kept zone') !== zones && hasOtherTime(zone) ? zones : '';
   if (wanted === shown) return;
   shown = wanted;
   const move = () => changeSettings('quiet', { ...settings(), zone: here, offsetMin: -new Date().getTimezoneOffset() });
@@ -30,8 +31,15 @@ function render() {
     store('kept zone', zones);
     render();
   };
-  fill(place, wanted && el('div.offer', el('p', `Your quiet hours follow the time in ${zone}, but this device is in ${here}.`),
-    el('div.buttons', button('Use local time', move), button('Keep them', keep, '.quiet'))));
+  fill(
+    place,
+    wanted &&
+      el(
+        'div.offer',
+        el('p', `Your quiet hours follow the time in ${zone}, but this device is in ${here}.`),
+        el('div.buttons', button('Use local time', move), button('Keep them', keep, '.quiet')),
+      ),
+  );
 }
 
 onSettings(render);

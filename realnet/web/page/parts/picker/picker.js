@@ -28,13 +28,32 @@ export function showPicker(from, take, title = 'Add a reaction') {
 }
 
 class Picker {
-  #input = el('input', { type: 'search', name: 'emoji', placeholder: 'Search emoji', ariaLabel: 'Search emoji', autocomplete: 'off', autocapitalize: 'none', spellcheck: false });
-  #tones = el('select', { ariaLabel: 'Skin tone' }, TONES.map((name, i) => el('option', { value: `${i && i + 1}` }, `${withTone('✋', i && i + 1)} ${name}`)));
+  #input = el('input', {
+    type: 'search',
+    name: 'emoji',
+    placeholder: 'Search emoji',
+    ariaLabel: 'Search emoji',
+    autocomplete: 'off',
+    autocapitalize: 'none',
+    spellcheck: false,
+  });
+  #tones = el(
+    'select',
+    { ariaLabel: 'Skin tone' },
+    TONES.map((name, i) => el('option', { value: `${i && i + 1}` }, `${withTone('✋', i && i + 1)} ${name}`)),
+  );
   #tabs = el('div.tabs', { role: 'toolbar', ariaLabel: 'Categories' });
   #grid = el('div.grid', { role: 'group', ariaLabel: 'Emoji. The arrow keys choose one.' });
   #preview = el('p.preview', { ariaHidden: 'true' });
   #status = el('p.unseen', { role: 'status' });
-  element = el('div.sheet.picker', this.#input, this.#tabs, this.#grid, el('footer', this.#preview, this.#tones), this.#status);
+  element = el(
+    'div.sheet.picker',
+    this.#input,
+    this.#tabs,
+    this.#grid,
+    el('footer', this.#preview, this.#tones),
+    this.#status,
+  );
 
   /** @type {Category[]} */
   #categories = [];
@@ -59,7 +78,8 @@ class Picker {
       const cell = cellOf(event);
       if (cell) take(cell.value);
     };
-    for (const type of ['pointerover', 'focusin']) this.#grid.addEventListener(type, (event) => this.#show(cellOf(event)));
+    for (const type of ['pointerover', 'focusin'])
+      this.#grid.addEventListener(type, (event) => this.#show(cellOf(event)));
   }
 
   start() {
@@ -71,26 +91,41 @@ class Picker {
   // Without the table the recent emoji still work, and so does one from the keyboard.
   #load() {
     clearErrors();
-    this.#loading = loadCategories().then((categories) => {
-      this.#categories = categories;
-      fill(this.#tabs, [{ title: 'Recent', sign: '🕘' }, ...categories].map(({ title, sign }, i) => (
-        el('button.quiet', { title, ariaLabel: title, tabIndex: i ? -1 : 0, onclick: () => this.#jump(i) }, sign))));
-      this.#render();
-    }, (error) => {
-      if (!this.element.isConnected) return;
-      showError(error);
-      fill(this.#tabs, button('Try again', () => this.#load()));
-    });
+    this.#loading = loadCategories().then(
+      (categories) => {
+        this.#categories = categories;
+        fill(
+          this.#tabs,
+          [{ title: 'Recent', sign: '🕘' }, ...categories].map(({ title, sign }, i) =>
+            el('button.quiet', { title, ariaLabel: title, tabIndex: i ? -1 : 0, onclick: () => this.#jump(i) }, sign),
+          ),
+        );
+        this.#render();
+      },
+      (error) => {
+        if (!this.element.isConnected) return;
+        showError(error);
+        fill(
+          this.#tabs,
+          button('Try again', () => this.#load()),
+        );
+      },
+    );
   }
 
   #render() {
     const typed = this.#input.value.trim();
     const found = typed ? search(typed, tone()) : null;
     const focused = this.#cells().findIndex((cell) => cell === document.activeElement);
-    this.#undrawn = found ? [{ title: found.length > 0 ? 'Results' : 'No emoji has that name', entries: found.slice(0, MAX_FOUND) }] : [
-      { title: 'Recent', entries: recentEmoji().map(entryOf) },
-      ...this.#categories.map((c) => ({ ...c, entries: c.entries.map((e) => ({ ...e, emoji: withTone(e.emoji, tone()) })) })),
-    ];
+    this.#undrawn = found
+      ? [{ title: found.length > 0 ? 'Results' : 'No emoji has that name', entries: found.slice(0, MAX_FOUND) }]
+      : [
+          { title: 'Recent', entries: recentEmoji().map(entryOf) },
+          ...this.#categories.map((c) => ({
+            ...c,
+            entries: c.entries.map((e) => ({ ...e, emoji: withTone(e.emoji, tone()) })),
+          })),
+        ];
     fill(this.#status, found && `${count(found.length, 'result')}.`);
     fill(this.#grid).scrollTop = 0;
     this.#draw(2);
@@ -104,8 +139,13 @@ class Picker {
   /** draw adds some sections now, and the others one by one. @param {number} sections */
   #draw(sections) {
     const undrawn = this.#undrawn;
-    this.#grid.append(...undrawn.splice(0, sections).map(({ title, entries }) => el('section', el('h3', title), el('div', entries.map(renderCell)))));
-    if (undrawn.length > 0) setTimeout(() => undrawn === this.#undrawn && this.element.offsetParent && this.#draw(1), 30);
+    this.#grid.append(
+      ...undrawn
+        .splice(0, sections)
+        .map(({ title, entries }) => el('section', el('h3', title), el('div', entries.map(renderCell)))),
+    );
+    if (undrawn.length > 0)
+      setTimeout(() => undrawn === this.#undrawn && this.element.offsetParent && this.#draw(1), 30);
   }
 
   #cells = () => [...this.#grid.querySelectorAll('button')];
@@ -130,8 +170,12 @@ class Picker {
 
   #markTab() {
     const sections = /** @type {HTMLElement[]} */ ([...this.#grid.children]);
-    const current = this.#input.value ? -1 : sections.findLastIndex((section) => section.offsetTop <= this.#grid.scrollTop + 8);
-    [...this.#tabs.children].forEach((tab, i) => { tab.ariaCurrent = i === current ? 'true' : null; });
+    const current = this.#input.value
+      ? -1
+      : sections.findLastIndex((section) => section.offsetTop <= this.#grid.scrollTop + 8);
+    [...this.#tabs.children].forEach((tab, i) => {
+      tab.ariaCurrent = i === current ? 'true' : null;
+    });
   }
 
   /** focus keeps one stop of Tab in the grid. @param {Element | null | undefined} cell */
@@ -167,14 +211,24 @@ class Picker {
     if (!cell || event.altKey || event.ctrlKey || event.metaKey) return;
     if (/^\S$|^Backspace$/u.test(key)) return this.#input.focus(); // which then gets the key
     this.#draw(Infinity);
-    const rows = [...this.#grid.querySelectorAll('section > div')].flatMap(({ children }) => (
-      Array.from({ length: Math.ceil(children.length / COLUMNS) }, (_, i) => [...children].slice(i * COLUMNS, (i + 1) * COLUMNS))));
+    const rows = [...this.#grid.querySelectorAll('section > div')].flatMap(({ children }) =>
+      Array.from({ length: Math.ceil(children.length / COLUMNS) }, (_, i) =>
+        [...children].slice(i * COLUMNS, (i + 1) * COLUMNS),
+      ),
+    );
     const y = rows.findIndex((row) => row.includes(cell));
     const x = rows[y].indexOf(cell);
-    const inRow = (/** @type {number} */ i) => ((row) => row[x] ?? row.at(-1))(rows[Math.max(0, Math.min(i, rows.length - 1))]);
+    const inRow = (/** @type {number} */ i) =>
+      ((row) => row[x] ?? row.at(-1))(rows[Math.max(0, Math.min(i, rows.length - 1))]);
     const to = {
-      ArrowLeft: rows[y][x - 1] ?? rows[y - 1]?.at(-1) ?? cell, ArrowRight: rows[y][x + 1] ?? rows[y + 1]?.[0] ?? cell,
-      ArrowUp: inRow(y - 1), ArrowDown: inRow(y + 1), PageUp: inRow(y - 6), PageDown: inRow(y + 6), Home: rows[y][0], End: rows[y].at(-1),
+      ArrowLeft: rows[y][x - 1] ?? rows[y - 1]?.at(-1) ?? cell,
+      ArrowRight: rows[y][x + 1] ?? rows[y + 1]?.[0] ?? cell,
+      ArrowUp: inRow(y - 1),
+      ArrowDown: inRow(y + 1),
+      PageUp: inRow(y - 6),
+      PageDown: inRow(y + 6),
+      Home: rows[y][0],
+      End: rows[y].at(-1),
     }[key];
     if (!to) return;
     event.preventDefault();
@@ -187,6 +241,14 @@ class Picker {
 const cellOf = (event) => /** @type {Element} */ (event.target).closest('button');
 
 /** @param {Entry} entry */
-const renderCell = ({ emoji, names }) => el('button', {
-  value: emoji, tabIndex: -1, title: names[0] ? `:${names[0]}:` : '', ariaLabel: names.at(-1)?.replace(/[_-]/g, ' ') ?? `Emoji ${emoji}`,
-}, emoji);
+const renderCell = ({ emoji, names }) =>
+  el(
+    'button',
+    {
+      value: emoji,
+      tabIndex: -1,
+      title: names[0] ? `:${names[0]}:` : '',
+      ariaLabel: names.at(-1)?.replace(/[_-]/g, ' ') ?? `Emoji ${emoji}`,
+    },
+    emoji,
+  );

@@ -11,8 +11,15 @@ import { byName, loadEmoji } from '../../chat/emoji.js';
 
 // Each has its title, its first emoji, and the one that stands for it.
 const CATEGORIES = [
-  ['Smileys', '😀', '😀'], ['People', '👋', '👋'], ['Animals and nature', '🐵', '🌿'], ['Food and drink', '🍇', '🍔'], ['Travel and places', '🌍', '✈️'],
-  ['Activities', '🎃', '⚽'], ['Objects', '👓', '💡'], ['Symbols', '🏧', '🔣'], ['Flags', '🏁', '🏁'],
+  ['Smileys', '😀', '😀'],
+  ['People', '👋', '👋'],
+  ['Animals and nature', '🐵', '🌿'],
+  ['Food and drink', '🍇', '🍔'],
+  ['Travel and places', '🌍', '✈️'],
+  ['Activities', '🎃', '⚽'],
+  ['Objects', '👓', '💡'],
+  ['Symbols', '🏧', '🔣'],
+  ['Flags', '🏁', '🏁'],
 ];
 // of other emoji: tones, the letters of flags, hair
 const PARTS = /^[\p{Emoji_Modifier}\p{Regional_Indicator}\u{1f9b0}-\u{1f9b3}]\ufe0f?$/u;
@@ -28,8 +35,16 @@ let keywords = new Map();
 
 // loadKeywords never fails: without keywords the search goes by names, and the next one tries again.
 async function loadKeywords() {
-  const text = await fetch('/emoji-keywords.txt').then((answer) => (answer.ok ? answer.text() : '')).catch(() => '');
-  if (text) keywords = new Map(text.split(/\r?\n/).map((line) => line.split(' ')).map(([emoji, ...words]) => [emoji, words]));
+  const text = await fetch('/emoji-keywords.txt')
+    .then((answer) => (answer.ok ? answer.text() : ''))
+    .catch(() => '');
+  if (text)
+    keywords = new Map(
+      text
+        .split(/\r?\n/)
+        .map((line) => line.split(' '))
+        .map(([emoji, ...words]) => [emoji, words]),
+    );
   else loading = null;
 }
 
@@ -38,13 +53,16 @@ let loading = null;
 
 // loadCategories throws if the table cannot be fetched.
 export async function loadCategories() {
-  await Promise.all([loadEmoji(), loading ??= Promise.race([loadKeywords(), sleep(3000)])]);
+  await Promise.all([loadEmoji(), (loading ??= Promise.race([loadKeywords(), sleep(3000)]))]);
   if (categories.length > 0) return categories;
-  const entries = [...allEmoji()].filter(([emoji]) => !PARTS.test(emoji)).map(([emoji, names]) => ({ emoji, names: names.sort((a, b) => a.length - b.length) }));
+  const entries = [...allEmoji()]
+    .filter(([emoji]) => !PARTS.test(emoji))
+    .map(([emoji, names]) => ({ emoji, names: names.sort((a, b) => a.length - b.length) }));
   if (entries.length === 0) throw new Error('The list of emoji cannot be loaded without a connection.');
   const collator = new Intl.Collator('en-u-co-emoji');
   entries.sort((a, b) => collator.compare(a.emoji, b.emoji));
-  if (collator.resolvedOptions().collation !== 'emoji') return categories = [{ title: 'All emoji', sign: '😀', entries }];
+  if (collator.resolvedOptions().collation !== 'emoji')
+    return (categories = [{ title: 'All emoji', sign: '😀', entries }]);
   categories = CATEGORIES.map(([title, , sign]) => ({ title, sign, entries: [] }));
   // what is newer than the browser sorts before or behind all others
   for (const entry of entries) {
@@ -68,35 +86,49 @@ const bare = (emoji) => emoji.replace(/\ufe0f|\p{Emoji_Modifier}/gu, '');
 /** entryOf also takes an emoji that has a tone, or is not in the table. @param {string} emoji @returns {Entry} */
 export function entryOf(emoji) {
   const key = bare(emoji);
-  return { emoji, names: categories.flatMap((c) => c.entries).find((e) => e.emoji[0] === key[0] && bare(e.emoji) === key)?.names ?? [] };
+  return {
+    emoji,
+    names:
+      categories.flatMap((c) => c.entries).find((e) => e.emoji[0] === key[0] && bare(e.emoji) === key)?.names ?? [],
+  };
 }
 
 /** search finds the emoji whose names and keywords have all words, the best first. An emoji that is typed finds itself. @param {string} typed @param {number} tone */
 export function search(typed, tone) {
   if (PICTURE.test(typed)) return [entryOf(typed)];
-  const words = typed.normalize('NFKC').toLowerCase().split(/[\s:_]+/).filter(Boolean);
+  const words = typed
+    .normalize('NFKC')
+    .toLowerCase()
+    .split(/[\s:_]+/)
+    .filter(Boolean);
   const whole = words.join('_');
   const usual = recentEmoji().map(bare);
 
   /** Whole words come before parts of words. Among them the usual emoji lead, and then Unicode's order, which begins with faces. @param {Entry} entry */
   function rank({ emoji, names }) {
-    const known = [...names.flatMap((name) => name.split(/[_-]/)), ...keywords.get(bare(emoji)) ?? []];
+    const known = [...names.flatMap((name) => name.split(/[_-]/)), ...(keywords.get(bare(emoji)) ?? [])];
     if (names.includes(whole)) return 0;
     if (whole.length > 2 && words.every((word) => known.includes(word))) return usual.includes(bare(emoji)) ? 1 : 2;
     if (words.every((word) => names.some((name) => name.includes(word)))) {
-      return Math.min(...names.map((name) => name.length + (name.startsWith(whole) ? 2 : name.includes(`_${whole}`) ? 100 : 300)));
+      return Math.min(
+        ...names.map((name) => name.length + (name.startsWith(whole) ? 2 : name.includes(`_${whole}`) ? 100 : 300)),
+      );
     }
     return words.every((word) => known.some((other) => other.startsWith(word))) ? 200 : Infinity;
   }
 
-  return categories.flatMap((c) => c.entries).map((entry) => ({ ...entry, rank: rank(entry) })).filter((entry) => entry.rank < Infinity)
-    .sort((a, b) => a.rank - b.rank).map((entry) => ({ ...entry, emoji: withTone(entry.emoji, tone) }));
+  return categories
+    .flatMap((c) => c.entries)
+    .map((entry) => ({ ...entry, rank: rank(entry) }))
+    .filter((entry) => entry.rank < Infinity)
+    .sort((a, b) => a.rank - b.rank)
+    .map((entry) => ({ ...entry, emoji: withTone(entry.emoji, tone) }));
 }
 
 // allEmoji gives the names of each emoji. It is empty until the table has arrived.
 function allEmoji() {
   /** @type {Map<string, string[]>} */
   const all = new Map();
-  for (const [name, emoji] of byName) all.set(emoji, [...all.get(emoji) ?? [], name]);
+  for (const [name, emoji] of byName) all.set(emoji, [...(all.get(emoji) ?? []), name]);
   return all;
 }

@@ -12,15 +12,24 @@ import { providerName } from './provider.js';
 /** @typedef {Received.Account} Account */
 
 /** waysOf is empty for an account with only a password. @param {Account} a */
-export const waysOf = (a) => [a.linked && 'company account', a.app && 'authenticator app', a.passkeys && count(a.passkeys, 'passkey')].filter(Boolean).join(', ');
+export const waysOf = (a) =>
+  [a.linked && 'company account', a.app && 'authenticator app', a.passkeys && count(a.passkeys, 'passkey')]
+    .filter(Boolean)
+    .join(', ');
 
 /** @param {Account} a */
 const isActive = (a) => !a.bot && !a.unclaimed && !a.suspended;
 
 /** wordsOf is for the search among accounts. @param {Account} a */
-export const wordsOf = (a) => Object.entries({
-  linked: a.linked, unlinked: isActive(a) && !a.linked && !a.guest, app: a.app, passkeys: a.passkeys, password: isActive(a) && !waysOf(a), removed: a.removed && !a.suspended,
-}).flatMap(([word, holds]) => (holds ? [word] : []));
+export const wordsOf = (a) =>
+  Object.entries({
+    linked: a.linked,
+    unlinked: isActive(a) && !a.linked && !a.guest,
+    app: a.app,
+    passkeys: a.passkeys,
+    password: isActive(a) && !waysOf(a),
+    removed: a.removed && !a.suspended,
+  }).flatMap(([word, holds]) => (holds ? [word] : []));
 
 /** countWays says nothing in a team that uses only passwords. @param {Account[]} all */
 export function countWays(all) {
@@ -28,7 +37,8 @@ export function countWays(all) {
   if (!providerPage && !factorRequired && !all.some(waysOf)) return '';
   const words = all.flatMap(wordsOf);
   return Object.entries({ linked: 'linked', password: 'with only a password', removed: 'removed at the provider' })
-    .flatMap(([word, text]) => (words.includes(word) ? `${words.filter((w) => w === word).length} ${text}` : [])).join(' · ');
+    .flatMap(([word, text]) => (words.includes(word) ? `${words.filter((w) => w === word).length} ${text}` : []))
+    .join(' · ');
 }
 
 /** @param {Account} a @param {() => unknown} offboard @param {() => unknown} offerReset */
@@ -36,13 +46,35 @@ export function renderWays(a, offboard, offerReset) {
   const { name, uid } = a;
   const isOther = uid !== state.me.uid;
   return [
-    a.removed && !a.suspended && isOther && el('div.caution.parts',
-      el('p', `${name} was signed out, because ${providerName()} no longer confirms their account. If they have left, offboard them. If not, they just sign in again.`),
-      el('div.buttons', button(`Offboard ${name}`, offboard, '.primary'))),
-    waysOf(a) && el('ul.ways', el('li', el('p', el('b', 'Signs in with'), ' ', el('small', waysOf(a))),
-      isOther && (a.linked ? button('Unlink', () => confirmUnlink(name, uid, offerReset)) : button('Lost phone', () => helpWithLostPhone(name, uid))))),
-    state.hello.policy.providerRequired && wordsOf(a).includes('unlinked')
-      && el('p.hint', `${name} has not linked a company account. They do it on a device that is still signed in, or with a reset link.`),
+    a.removed &&
+      !a.suspended &&
+      isOther &&
+      el(
+        'div.caution.parts',
+        el(
+          'p',
+          `${name} was signed out, because ${providerName()} no longer confirms their account. If they have left, offboard them. If not, they just sign in again.`,
+        ),
+        el('div.buttons', button(`Offboard ${name}`, offboard, '.primary')),
+      ),
+    waysOf(a) &&
+      el(
+        'ul.ways',
+        el(
+          'li',
+          el('p', el('b', 'Signs in with'), ' ', el('small', waysOf(a))),
+          isOther &&
+            (a.linked
+              ? button('Unlink', () => confirmUnlink(name, uid, offerReset))
+              : button('Lost phone', () => helpWithLostPhone(name, uid))),
+        ),
+      ),
+    state.hello.policy.providerRequired &&
+      wordsOf(a).includes('unlinked') &&
+      el(
+        'p.hint',
+        `${name} has not linked a company account. They do it on a device that is still signed in, or with a reset link.`,
+      ),
   ];
 }
 
@@ -51,8 +83,13 @@ export async function helpWithLostPhone(name, uid) {
   /** @type {Task} */
   const task = { name: 'lost phone', account: name, uid };
   await needFreshProof(task);
-  const text = [el('b', `First make sure that it is ${name} who asks, in person or by a call.`), ' This signs out all their devices, and removes their app, passkeys and recovery codes. ',
-    state.hello.policy.factorRequired ? 'Whoever has their password can then set up new ones.' : 'Their password alone then signs them in.'];
+  const text = [
+    el('b', `First make sure that it is ${name} who asks, in person or by a call.`),
+    ' This signs out all their devices, and removes their app, passkeys and recovery codes. ',
+    state.hello.policy.factorRequired
+      ? 'Whoever has their password can then set up new ones.'
+      : 'Their password alone then signs them in.',
+  ];
   confirm(`Remove the second factors of ${name}?`, text, 'Sign out and remove', async () => {
     await checkSame(name, uid);
     const signOut = () => runNow({ endDevices: { name, all: true } });
@@ -65,9 +102,14 @@ export async function helpWithLostPhone(name, uid) {
 
 /** @param {string} name @param {number} uid @param {() => unknown} offerReset */
 export function confirmUnlink(name, uid, offerReset = () => toast(`${name} is unlinked, and needs a reset link.`)) {
-  confirm(`Unlink ${name}?`, `${name} is signed out, and needs a reset link to choose a password or to link another company account.`, 'Unlink', async () => {
-    await checkSame(name, uid);
-    await runFresh({ unlink: { name } }, null, { name: 'unlink', account: name, uid });
-    offerReset();
-  });
+  confirm(
+    `Unlink ${name}?`,
+    `${name} is signed out, and needs a reset link to choose a password or to link another company account.`,
+    'Unlink',
+    async () => {
+      await checkSame(name, uid);
+      await runFresh({ unlink: { name } }, null, { name: 'unlink', account: name, uid });
+      offerReset();
+    },
+  );
 }

@@ -15,9 +15,14 @@ export const textButton = (label, action) => el('p.hint', button(label, action, 
 
 /** @param {string} text */
 export function copyButton(text) {
-  const node = button('Copy', () => navigator.clipboard.writeText(text).then(() => fill(node, 'Copied'), () => {
-    throw new Error('The browser does not let the page copy it. Select the text, and copy it yourself.');
-  }));
+  const node = button('Copy', () =>
+    navigator.clipboard.writeText(text).then(
+      () => fill(node, 'Copied'),
+      () => {
+        throw new Error('The browser does not let the page copy it. Select the text, and copy it yourself.');
+      },
+    ),
+  );
   return node;
 }
 
@@ -25,13 +30,15 @@ export function copyButton(text) {
 export const randomBytes = (length) => crypto.getRandomValues(new Uint8Array(length));
 
 /** @param {ArrayBuffer | Uint8Array} bytes */
-export const base64url = (bytes) => base64(new Uint8Array(bytes)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+export const base64url = (bytes) =>
+  base64(new Uint8Array(bytes)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 
 /** @param {string} text @param {string} separator */
 export const inFours = (text, separator) => text.replace(/.{4}(?=.)/g, `$&${separator}`);
 
 // randomCode has 80 bits, as XXXX-XXXX-XXXX-XXXX in base32.
-export const randomCode = () => inFours(Array.from(randomBytes(16), (b) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'[b % 32]).join(''), '-');
+export const randomCode = () =>
+  inFours(Array.from(randomBytes(16), (b) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'[b % 32]).join(''), '-');
 
 /** plainCode leaves the letters and digits of what was typed or pasted. @param {string} typed */
 export const plainCode = (typed) => typed.normalize('NFKC').replace(/[^a-z0-9]/gi, '');
@@ -40,15 +47,24 @@ export const plainCode = (typed) => typed.normalize('NFKC').replace(/[^a-z0-9]/g
 export const codeError = (message) => Object.assign(new Error(message), { field: 'code' });
 
 /** @param {Child} [hint] */
-export const digitsField = (hint) => field('Code', 'code', { autocomplete: 'one-time-code', inputMode: 'numeric', maxLength: 64 }, hint);
+export const digitsField = (hint) =>
+  field('Code', 'code', { autocomplete: 'one-time-code', inputMode: 'numeric', maxLength: 64 }, hint);
 
 // codeField takes both kinds of code. Its button is for phones, whose keyboard for digits has no letters.
 export function codeField(hasApp = true) {
-  const recovery = field('Recovery code', 'code', { autocapitalize: 'characters', maxLength: 64 }, 'One of the ten that you have saved. Each works once.');
+  const recovery = field(
+    'Recovery code',
+    'code',
+    { autocapitalize: 'characters', maxLength: 64 },
+    'One of the ten that you have saved. Each works once.',
+  );
   if (!hasApp) return recovery;
   /** @type {HTMLElement} */
-  const node = el('div.code', digitsField('The six digits that your authenticator app shows.'),
-    textButton('Use a recovery code', () => fill(node, recovery).querySelector('input')?.focus()));
+  const node = el(
+    'div.code',
+    digitsField('The six digits that your authenticator app shows.'),
+    textButton('Use a recovery code', () => fill(node, recovery).querySelector('input')?.focus()),
+  );
   return node;
 }
 

@@ -19,7 +19,12 @@ export const forgetProof = () => localStorage.setItem(PROVED, '0');
 
 // askForWays also brings state.me up to date, because another device may have linked the account.
 export async function askForWays() {
-  const [{ identity: { linked, noPassword, mustLink, mustEnrol } }, { factors }] = await Promise.all([askNow({ whoami: {} }), askNow({ listFactors: {} })]);
+  const [
+    {
+      identity: { linked, noPassword, mustLink, mustEnrol },
+    },
+    { factors },
+  ] = await Promise.all([askNow({ whoami: {} }), askNow({ listFactors: {} })]);
   Object.assign(state.me, { linked, noPassword, mustLink, mustEnrol });
   return factors;
 }
@@ -27,7 +32,11 @@ export async function askForWays() {
 /** @param {Received.Factor[]} factors @param {Task} task @param {() => void} proved */
 function showProofs(factors, task, proved) {
   if (state.me.linked) {
-    return showDialog(TITLE, 'Sign in once more. You come back here afterwards.', form([], `Continue with ${providerName()}`, () => leaveForProvider({ task, fresh: true })));
+    return showDialog(
+      TITLE,
+      'Sign in once more. You come back here afterwards.',
+      form([], `Continue with ${providerName()}`, () => leaveForProvider({ task, fresh: true })),
+    );
   }
   /** @param {Passwords} secrets */
   async function prove(secrets) {
@@ -37,12 +46,29 @@ function showProofs(factors, task, proved) {
     if (isShown()) proved();
   }
   const passkeys = whyNoPasskeys() ? [] : factors.filter((f) => f.host === location.hostname);
-  const fields = [field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }), factors.length > 0 && codeField(factors.some((f) => !f.passkey))];
+  const fields = [
+    field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }),
+    factors.length > 0 && codeField(factors.some((f) => !f.passkey)),
+  ];
   const why = 'Parley then does not ask again for ten minutes.';
-  const usePassword = () => (state.me.noPassword ? showDialog(TITLE, 'Your account has no password. Ask an administrator for a reset link.')
-    : showDialog(TITLE, why, form(fields, 'Confirm', ({ password, code }) => prove({ password, ...(code && codeProof(code)) }))));
+  const usePassword = () =>
+    state.me.noPassword
+      ? showDialog(TITLE, 'Your account has no password. Ask an administrator for a reset link.')
+      : showDialog(
+          TITLE,
+          why,
+          form(fields, 'Confirm', ({ password, code }) => prove({ password, ...(code && codeProof(code)) })),
+        );
   if (passkeys.length === 0) return usePassword();
-  showDialog(TITLE, why, el('div.buttons', button('Use a passkey', async () => prove(await passkeyProof(passkeys)), '.primary'), button('Use password and code', usePassword)));
+  showDialog(
+    TITLE,
+    why,
+    el(
+      'div.buttons',
+      button('Use a passkey', async () => prove(await passkeyProof(passkeys)), '.primary'),
+      button('Use password and code', usePassword),
+    ),
+  );
 }
 
 /**

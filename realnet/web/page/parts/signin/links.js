@@ -14,18 +14,25 @@ const leave = () => location.replace('/');
 
 function whomToAsk() {
   const { contact } = state.hello.policy;
-  return contact ? `For a reset link, contact: ${isolated(contact)}` : `Ask an administrator of ${teamName()} for a reset link.`;
+  return contact
+    ? `For a reset link, contact: ${isolated(contact)}`
+    : `Ask an administrator of ${teamName()} for a reset link.`;
 }
 
 /** @param {() => unknown} showLogin */
 export function showForgotten(showLogin) {
   const whom = el('p', { role: 'status' }, whomToAsk());
   refreshPolicy().then(() => fill(whom, whomToAsk()));
-  showCard('Forgot your password?', 'An administrator can give you a link with which you choose a new one. Nobody else learns it.', whom,
+  showCard(
+    'Forgot your password?',
+    'An administrator can give you a link with which you choose a new one. Nobody else learns it.',
+    whom,
     el('p.hint', 'Moved here from Slack? Its password does not work here. Open your personal invite.'),
-    state.hello.policy.providerPage && el('p.hint', `A linked account has no password. Go back, and continue with ${providerName()}.`),
+    state.hello.policy.providerPage &&
+      el('p.hint', `A linked account has no password. Go back, and continue with ${providerName()}.`),
     el('p.hint', 'The only administrator? Run ', el('code', 'parleyd user passwd NAME --data DIR'), ' on a server.'),
-    textButton('Back', showLogin));
+    textButton('Back', showLogin),
+  );
 }
 
 // readLink allows for what mail programs add behind a link.
@@ -39,42 +46,71 @@ function readLink() {
 function whyUseless(welcome) {
   if (!welcome) return `This link has expired, was used, or was replaced by a newer one. ${whomToAsk()}`;
   const { contact } = state.hello.policy;
-  return 'This invite has expired, was used, or was replaced by a newer one. If you have chosen a password already, sign in. '
-    + (contact ? `For a new invite, contact: ${isolated(contact)}` : 'Otherwise ask an administrator for a new invite.');
+  return (
+    'This invite has expired, was used, or was replaced by a newer one. If you have chosen a password already, sign in. ' +
+    (contact ? `For a new invite, contact: ${isolated(contact)}` : 'Otherwise ask an administrator for a new invite.')
+  );
 }
 
 /** @param {string} signedInAs */
 const wayOut = (signedInAs) => textButton(signedInAs ? `Go on as ${signedInAs}` : 'Sign in instead', leave);
 
 /** @param {string} signedInAs @param {string} name */
-const replaces = (signedInAs, name) => signedInAs && signedInAs.toLowerCase() !== name.toLowerCase() && ` It signs ${signedInAs} out of this browser.`;
+const replaces = (signedInAs, name) =>
+  signedInAs && signedInAs.toLowerCase() !== name.toLowerCase() && ` It signs ${signedInAs} out of this browser.`;
 
 /** @param {string} signedInAs the name of the account that the browser has now, if any */
 export function resetPassword(signedInAs) {
   const link = readLink();
-  if (!link) return showCard('This link is cut off', ['Copy all of it into the address bar. ', whomToAsk()], wayOut(signedInAs));
+  if (!link)
+    return showCard('This link is cut off', ['Copy all of it into the address bar. ', whomToAsk()], wayOut(signedInAs));
   const { name, code, welcome } = link;
   const label = deviceLabel();
-  const text = [welcome ? 'Your account and your conversations are here already.' : `This signs you in to ${teamName()}, and signs out your other devices.`, replaces(signedInAs, name)];
+  const text = [
+    welcome
+      ? 'Your account and your conversations are here already.'
+      : `This signs you in to ${teamName()}, and signs out your other devices.`,
+    replaces(signedInAs, name),
+  ];
 
   /** @type {Flow} */
-  const flow = { back: showFirst, done: leave, async refused(error, { password }) {
-    if (error.code !== 'E_NO_SUCH_RESET') throw error;
-    const useless = () => Promise.reject(new Error(whyUseless(welcome)));
-    // An attempt may have used the link. Then the new password works.
-    return this.inDoubt ? openDevice({ login: { name, label, takeover: true }, password }, this).catch(useless) : useless();
-  } };
+  const flow = {
+    back: showFirst,
+    done: leave,
+    async refused(error, { password }) {
+      if (error.code !== 'E_NO_SUCH_RESET') throw error;
+      const useless = () => Promise.reject(new Error(whyUseless(welcome)));
+      // An attempt may have used the link. Then the new password works.
+      return this.inDoubt
+        ? openDevice({ login: { name, label, takeover: true }, password }, this).catch(useless)
+        : useless();
+    },
+  };
 
   function showForm() {
-    const fields = [field('Account name', 'name', { autocomplete: 'username', value: name, readOnly: true }), newPasswordField('password', '', welcome ? 'Password' : 'New password')];
-    showCard(welcome ? `Welcome to ${teamName()}` : 'Choose a new password', [text, welcome && ' Choose your password to begin.'],
-      form(fields, 'Set password and sign in', ({ password }) => openDevice({ useReset: { name, code, label }, password }, flow)),
-      state.hello.policy.providerPage ? textButton('Back', showFirst) : wayOut(signedInAs));
+    const fields = [
+      field('Account name', 'name', { autocomplete: 'username', value: name, readOnly: true }),
+      newPasswordField('password', '', welcome ? 'Password' : 'New password'),
+    ];
+    showCard(
+      welcome ? `Welcome to ${teamName()}` : 'Choose a new password',
+      [text, welcome && ' Choose your password to begin.'],
+      form(fields, 'Set password and sign in', ({ password }) =>
+        openDevice({ useReset: { name, code, label }, password }, flow),
+      ),
+      state.hello.policy.providerPage ? textButton('Back', showFirst) : wayOut(signedInAs),
+    );
   }
 
   function showFirst() {
     if (!state.hello.policy.providerPage) return showForm();
-    showChoice(`Welcome to ${teamName()}`, [text, ` Choose how you sign in as ${name} from now on.`], () => ({ signIn: { code, label }, invited: name }), showForm, wayOut(signedInAs));
+    showChoice(
+      `Welcome to ${teamName()}`,
+      [text, ` Choose how you sign in as ${name} from now on.`],
+      () => ({ signIn: { code, label }, invited: name }),
+      showForm,
+      wayOut(signedInAs),
+    );
   }
   showFirst();
 }
@@ -85,10 +121,22 @@ export function rescue(signedInAs) {
   if (!link) return showCard('This link is cut off', 'Copy all of it into the address bar.', wayOut(signedInAs));
   const { name, code } = link;
   /** @type {Flow} */
-  const flow = { back: () => rescue(signedInAs), done: leave, refused(error) {
-    throw error.code === 'E_NO_SUCH_RESET' ? new Error('This link has expired, was used, or was replaced by a newer one. Ask the operator for another.') : error;
-  } };
-  showCard('Sign in with a rescue link', ['It works once, and administrators see that it was used.', replaces(signedInAs, name)],
-    form([], `Sign in as ${name}`, () => openDevice({ signIn: { name, code, label: deviceLabel() }, way: 'WAY_RESCUE' }, flow)),
-    el('small', 'For ten minutes you can then change how you sign in, under Settings.'), wayOut(signedInAs));
+  const flow = {
+    back: () => rescue(signedInAs),
+    done: leave,
+    refused(error) {
+      throw error.code === 'E_NO_SUCH_RESET'
+        ? new Error('This link has expired, was used, or was replaced by a newer one. Ask the operator for another.')
+        : error;
+    },
+  };
+  showCard(
+    'Sign in with a rescue link',
+    ['It works once, and administrators see that it was used.', replaces(signedInAs, name)],
+    form([], `Sign in as ${name}`, () =>
+      openDevice({ signIn: { name, code, label: deviceLabel() }, way: 'WAY_RESCUE' }, flow),
+    ),
+    el('small', 'For ten minutes you can then change how you sign in, under Settings.'),
+    wayOut(signedInAs),
+  );
 }

@@ -12,7 +12,9 @@ const TIMEOUT_MS = 300000; // half the life of a challenge
 // whyNoPasskeys is empty where they work.
 export function whyNoPasskeys() {
   if (!window.PublicKeyCredential) return 'This browser has no passkeys.';
-  return /^[\d.]+$|:/.test(location.hostname) ? 'Passkeys do not work at an IP address. Open Parley by its name, or as localhost.' : '';
+  return /^[\d.]+$|:/.test(location.hostname)
+    ? 'Passkeys do not work at an IP address. Open Parley by its name, or as localhost.'
+    : '';
 }
 
 /** @param {string} text */
@@ -26,31 +28,62 @@ async function newChallenge() {
 }
 
 /** @param {Received.Factor[]} factors @returns {PublicKeyCredentialDescriptor[]} */
-const descriptors = (factors) => factors.filter((f) => f.passkey).map((f) => ({ type: 'public-key', id: fromBase64(f.credential ?? '') }));
+const descriptors = (factors) =>
+  factors.filter((f) => f.passkey).map((f) => ({ type: 'public-key', id: fromBase64(f.credential ?? '') }));
 
 /** encoded is PublicKeyCredential.toJSON, which Safari 16.4 lacks. @param {Promise<Credential | null>} asking @param {string[]} fields of the response */
 async function encoded(asking, fields) {
-  const { id, type, response } = /** @type {PublicKeyCredential} */ (await asking.catch((/** @type {Error} */ error) => {
-    if (error.name === 'InvalidStateError') throw new Error('This device has a passkey for your account already.');
-    throw new Error(error.name === 'NotAllowedError' ? 'The browser gave no passkey. It was cancelled, or there is none that fits.' : `The passkey failed: ${error.message}`);
-  }));
-  return { id, rawId: id, type, response: Object.fromEntries(['clientDataJSON', ...fields].map((name) => [name, base64url(Reflect.get(response, name))])) };
+  const { id, type, response } = /** @type {PublicKeyCredential} */ (
+    await asking.catch((/** @type {Error} */ error) => {
+      if (error.name === 'InvalidStateError') throw new Error('This device has a passkey for your account already.');
+      throw new Error(
+        error.name === 'NotAllowedError'
+          ? 'The browser gave no passkey. It was cancelled, or there is none that fits.'
+          : `The passkey failed: ${error.message}`,
+      );
+    })
+  );
+  return {
+    id,
+    rawId: id,
+    type,
+    response: Object.fromEntries(
+      ['clientDataJSON', ...fields].map((name) => [name, base64url(Reflect.get(response, name))]),
+    ),
+  };
 }
 
 /** @param {string} name of the account @param {Received.Factor[]} factors that it has */
 export async function createPasskey(name, factors) {
-  return encoded(navigator.credentials.create({ publicKey: {
-    challenge: await newChallenge(), timeout: TIMEOUT_MS, rp: { name: teamName() }, user: { id: randomBytes(16), name, displayName: name },
-    pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: 'public-key', alg })), excludeCredentials: descriptors(factors),
-    authenticatorSelection: { residentKey: 'required', requireResidentKey: true, userVerification: 'required' },
-  } }), ['attestationObject']);
+  return encoded(
+    navigator.credentials.create({
+      publicKey: {
+        challenge: await newChallenge(),
+        timeout: TIMEOUT_MS,
+        rp: { name: teamName() },
+        user: { id: randomBytes(16), name, displayName: name },
+        pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: 'public-key', alg })),
+        excludeCredentials: descriptors(factors),
+        authenticatorSelection: { residentKey: 'required', requireResidentKey: true, userVerification: 'required' },
+      },
+    }),
+    ['attestationObject'],
+  );
 }
 
 /** @param {Received.Factor[]} factors none: any passkey of this site @returns {Promise<Proof>} */
 export async function passkeyProof(factors = []) {
-  const assertion = await encoded(navigator.credentials.get({ publicKey: {
-    challenge: await newChallenge(), timeout: TIMEOUT_MS, userVerification: 'required', allowCredentials: descriptors(factors),
-  } }), ['authenticatorData', 'signature']);
+  const assertion = await encoded(
+    navigator.credentials.get({
+      publicKey: {
+        challenge: await newChallenge(),
+        timeout: TIMEOUT_MS,
+        userVerification: 'required',
+        allowCredentials: descriptors(factors),
+      },
+    }),
+    ['authenticatorData', 'signature'],
+  );
   return { way: 'WAY_PASSKEY', proof: JSON.stringify(assertion) };
 }
 

@@ -36,11 +36,21 @@ export async function leaveForProvider(purpose) {
   const { providerPage } = state.hello.policy;
   // the provider returns only there, where this origin's storage cannot be read
   if (providerPage && providerPage !== location.origin) {
-    return (theDialog().open ? showDialog : showCard)('Open Parley at its main address', `Signing in with ${providerName()} works only there.`,
-      el('p', el('a', { href: providerPage + from }, providerPage)), !theDialog().open && textButton('Back', () => location.reload()));
+    return (theDialog().open ? showDialog : showCard)(
+      'Open Parley at its main address',
+      `Signing in with ${providerName()} works only there.`,
+      el('p', el('a', { href: providerPage + from }, providerPage)),
+      !theDialog().open && textButton('Back', () => location.reload()),
+    );
   }
   /** @type {Trip} */
-  const trip = { ...purpose, from, state: base64url(randomBytes(32)), verifier: base64url(randomBytes(32)), device: state.device };
+  const trip = {
+    ...purpose,
+    from,
+    state: base64url(randomBytes(32)),
+    verifier: base64url(randomBytes(32)),
+    device: state.device,
+  };
   const challenge = base64url(await crypto.subtle.digest('SHA-256', utf8(trip.verifier)));
   const fresh = trip.fresh ?? from.startsWith('/approve'); // or the approval would need a second trip
   const answer = await request('POST', '/api/provider', { state: trip.state, challenge, fresh });

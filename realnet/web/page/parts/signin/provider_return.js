@@ -18,9 +18,13 @@ export const isTrial = () => Boolean(answer.get('state')?.startsWith('test-'));
 
 // showTrial leaves the code alone. Only the command that began the trial has its verifier.
 export function showTrial() {
-  showCard('This is a trial sign-in', ['Paste this address into ', el('code', 'parleyd sso test'), '.'],
+  showCard(
+    'This is a trial sign-in',
+    ['Paste this address into ', el('code', 'parleyd sso test'), '.'],
     el('p.caution', 'If you did not run that command yourself, give the address to nobody: they could sign in as you.'),
-    field('Address', 'address', { value: location.href, readOnly: true, onfocus: (event) => inputOf(event).select() }), copyButton(location.href));
+    field('Address', 'address', { value: location.href, readOnly: true, onfocus: (event) => inputOf(event).select() }),
+    copyButton(location.href),
+  );
 }
 
 /** takeTrip gives the trip that the address answers, once. An answer to any other might sign this browser in as a stranger. */
@@ -45,13 +49,18 @@ function proofOf({ verifier }) {
  * repeatOnce is for a code that was spent without an answer, as when a leader dies. The provider knows the browser by now.
  * @param {Trip} trip @returns {(error: Refusal) => Promise<unknown>}
  */
-const repeatOnce = (trip) => (error) => (error.code === 'E_PROOF_SPENT' && !trip.repeated ? leaveForProvider({ ...trip, repeated: true }) : Promise.reject(error));
+const repeatOnce = (trip) => (error) =>
+  error.code === 'E_PROOF_SPENT' && !trip.repeated
+    ? leaveForProvider({ ...trip, repeated: true })
+    : Promise.reject(error);
 
 /** @type {(() => Promise<unknown>) | null} what the address has asked for, and needs a connection */
 let waiting = null;
 
 /** @param {() => Promise<unknown>} action */
-export const whenOnline = (action) => { waiting = action; };
+export const whenOnline = (action) => {
+  waiting = action;
+};
 
 on('listed', () => {
   waiting?.().catch(showError);
@@ -74,37 +83,73 @@ function greet({ invited, from }, { result }, enter) {
   const start = button('Start chatting', enter, '.primary');
   /** @param {string} advice @param {string} address */
   const giveUp = (advice, address) => () => {
-    whenOnline(() => giveUpAccount({ name: 'give up', why: `Your company account can belong to only one account, so delete ${name} first. ${advice}`, address }));
+    whenOnline(() =>
+      giveUpAccount({
+        name: 'give up',
+        why: `Your company account can belong to only one account, so delete ${name} first. ${advice}`,
+        address,
+      }),
+    );
     enter();
   };
   noteUnlinked('');
   if (result?.sent) {
-    const advice = state.hello.policy.providerRequired ? 'Then ask an administrator for a reset link to your old account' : 'Then sign in with your old password';
-    showCard(`Welcome to ${teamName()}`, `Your new account is called ${name}. Others mention you as @${name}.`, start,
+    const advice = state.hello.policy.providerRequired
+      ? 'Then ask an administrator for a reset link to your old account'
+      : 'Then sign in with your old password';
+    showCard(
+      `Welcome to ${teamName()}`,
+      `Your new account is called ${name}. Others mention you as @${name}.`,
+      start,
       button('I have an account already', giveUp(`${advice}, or open your personal invite.`, '/')),
-      el('small', 'If you were here before, or in this team’s Slack, your conversations are in that account.'));
+      el('small', 'If you were here before, or in this team’s Slack, your conversations are in that account.'),
+    );
   } else if (invited && invited.toLowerCase() !== name.toLowerCase()) {
-    showCard(`You are signed in as ${name}`, `Your company account belongs to ${name} already, so the link for ${invited} was not used.`, start,
-      button(`Use ${invited} instead`, giveUp(`Do that only if you made it by mistake. The link for ${invited} then opens again.`, from)));
+    showCard(
+      `You are signed in as ${name}`,
+      `Your company account belongs to ${name} already, so the link for ${invited} was not used.`,
+      start,
+      button(
+        `Use ${invited} instead`,
+        giveUp(`Do that only if you made it by mistake. The link for ${invited} then opens again.`, from),
+      ),
+    );
   } else enter();
 }
 
 /** finishSignIn gives the address at which the page goes on, with a new device or without. @param {Trip | null} trip @returns {Promise<string>} */
-export const finishSignIn = (trip) => new Promise((goOn) => {
-  if (!trip) {
-    showCard('This sign-in did not begin here', 'It is over, or it began in another tab or browser.', button('Sign in again', () => goOn('/'), '.primary'));
-    return;
-  }
-  const back = () => goOn(trip.from);
-  const again = (fresh = false) => leaveForProvider({ ...trip, fresh, repeated: false });
-  const enter = () => goOn(/^\/(join|reset)/.test(trip.from) ? '/' : trip.from);
-  const attempt = async () => openDevice({ signIn: trip.signIn ?? {}, ...proofOf(trip) }, { back, again, done: (reply) => greet(trip, reply, enter) });
-  showCard('Signing in…', `Parley is checking the answer of ${providerName()}.`);
-  attempt().catch(repeatOnce({ ...trip, fresh: false })).catch((error) => {
-    showCard('You are not signed in', '', button('Try again', again, '.primary'), button('Use another account', () => again(true)), textButton('Back', back));
-    showError(error);
+export const finishSignIn = (trip) =>
+  new Promise((goOn) => {
+    if (!trip) {
+      showCard(
+        'This sign-in did not begin here',
+        'It is over, or it began in another tab or browser.',
+        button('Sign in again', () => goOn('/'), '.primary'),
+      );
+      return;
+    }
+    const back = () => goOn(trip.from);
+    const again = (fresh = false) => leaveForProvider({ ...trip, fresh, repeated: false });
+    const enter = () => goOn(/^\/(join|reset)/.test(trip.from) ? '/' : trip.from);
+    const attempt = async () =>
+      openDevice(
+        { signIn: trip.signIn ?? {}, ...proofOf(trip) },
+        { back, again, done: (reply) => greet(trip, reply, enter) },
+      );
+    showCard('Signing in…', `Parley is checking the answer of ${providerName()}.`);
+    attempt()
+      .catch(repeatOnce({ ...trip, fresh: false }))
+      .catch((error) => {
+        showCard(
+          'You are not signed in',
+          '',
+          button('Try again', again, '.primary'),
+          button('Use another account', () => again(true)),
+          textButton('Back', back),
+        );
+        showError(error);
+      });
   });
-});
 
 /** finishProof links the account or confirms its owner, and then calls resume. @param {Trip} trip @param {() => Promise<unknown>} resume */
 export async function finishProof(trip, resume) {
@@ -121,11 +166,15 @@ export async function finishProof(trip, resume) {
     if (trip.links) await needFreshProof();
     await leaveForProvider({ ...trip, repeated: false });
   }
-  await attempt().catch(repeatOnce(trip)).catch((error) => {
-    if (error instanceof Refusal && error.code === 'E_PROOF_NEEDED') forgetProof();
-    const advice = trip.links && error.code === 'E_OTHER_IDENTITY'
-      && `If you have chosen “Continue with ${providerName()}” before, that has made a second account. Sign in to it in a private window, delete it under Settings, and try again.`;
-    if (isShown()) showDialog(title, advice, el('div.buttons', button('Try again', again, '.primary')));
-    throw error;
-  });
+  await attempt()
+    .catch(repeatOnce(trip))
+    .catch((error) => {
+      if (error instanceof Refusal && error.code === 'E_PROOF_NEEDED') forgetProof();
+      const advice =
+        trip.links &&
+        error.code === 'E_OTHER_IDENTITY' &&
+        `If you have chosen “Continue with ${providerName()}” before, that has made a second account. Sign in to it in a private window, delete it under Settings, and try again.`;
+      if (isShown()) showDialog(title, advice, el('div.buttons', button('Try again', again, '.primary')));
+      throw error;
+    });
 }

@@ -11,28 +11,47 @@ import { showWays } from './ways.js';
 const line = el('div.absent.reminder', { role: 'status' });
 
 /** @param {() => void} note */
-const dismiss = (note) => button('Dismiss', () => {
-  note();
-  remind();
-}, '.quiet');
+const dismiss = (note) =>
+  button(
+    'Dismiss',
+    () => {
+      note();
+      remind();
+    },
+    '.quiet',
+  );
 
 /** @returns {[string, ...HTMLElement[]]} the text, which may be empty, and its buttons */
 function mostUrgent() {
   const { mustLink, mustEnrol, linked, guest, bot } = state.me;
   const setUp = button('Set it up', showWays);
   if (localStorage.getItem(RECOVERED)) {
-    return ['You have used a recovery code. If your phone is lost, sign it out, and replace its app or passkey.',
-      button('Devices', () => showOnDemand('Your devices', 'showDevices')), button('Signing in', showWays), dismiss(() => localStorage.removeItem(RECOVERED))];
+    return [
+      'You have used a recovery code. If your phone is lost, sign it out, and replace its app or passkey.',
+      button('Devices', () => showOnDemand('Your devices', 'showDevices')),
+      button('Signing in', showWays),
+      dismiss(() => localStorage.removeItem(RECOVERED)),
+    ];
   }
-  if (mustLink) return [`${teamName()} now signs in with ${providerName()}. Link your account while you are still signed in.`, setUp];
+  if (mustLink)
+    return [
+      `${teamName()} now signs in with ${providerName()}. Link your account while you are still signed in.`,
+      setUp,
+    ];
   if (mustEnrol) return [`${teamName()} now requires a passkey or an authenticator app.`, setUp];
   const namesake = importedNamesake();
   if (namesake && !stored('knows namesake')) {
-    return [`The imported account @${namesake.name} has your name. If it is yours, your earlier conversations are there: open your personal invite, or ask an administrator.`,
-      dismiss(() => store('knows namesake', '1'))];
+    return [
+      `The imported account @${namesake.name} has your name. If it is yours, your earlier conversations are there: open your personal invite, or ask an administrator.`,
+      dismiss(() => store('knows namesake', '1')),
+    ];
   }
   if (!state.hello.policy.providerPage || linked || guest || bot || stored('knows provider')) return [''];
-  return [`You can now sign in with ${providerName()}. Link this account first, or you get a second one.`, setUp, dismiss(() => store('knows provider', '1'))];
+  return [
+    `You can now sign in with ${providerName()}. Link this account first, or you get a second one.`,
+    setUp,
+    dismiss(() => store('knows provider', '1')),
+  ];
 }
 
 export function remind() {

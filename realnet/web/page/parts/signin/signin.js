@@ -6,7 +6,15 @@ import { dialog } from '../../lib/dom.js';
 import { directory } from '../../chat/people.js';
 import { confirmUnlink, helpWithLostPhone } from './accounts.js';
 import { rescue, resetPassword } from './links.js';
-import { finishProof, finishSignIn, giveUpAccount, isTrial, showTrial, takeTrip, whenOnline } from './provider_return.js';
+import {
+  finishProof,
+  finishSignIn,
+  giveUpAccount,
+  isTrial,
+  showTrial,
+  takeTrip,
+  whenOnline,
+} from './provider_return.js';
 import './refusals.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
 import { showWays } from './ways.js';

@@ -21,51 +21,104 @@ export function showChoice(title, text, purpose, usePassword, ...more) {
   const { providerRequired } = state.hello.policy;
   const last = !['/join', '/reset'].includes(location.pathname) && lastUnlinked();
   const passwordFirst = last === 'guest' || (last && !providerRequired);
-  const company = button(`Continue with ${providerName()}`, () => leaveForProvider(purpose()), passwordFirst ? '' : '.primary');
-  showCard(title, text, passwordFirst ? [button('Use a password', usePassword, '.primary'), company]
-    : [company, providerRequired ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link')) : button('Use a password', usePassword)],
-  more, last !== 'guest' && renderAdvice());
+  const company = button(
+    `Continue with ${providerName()}`,
+    () => leaveForProvider(purpose()),
+    passwordFirst ? '' : '.primary',
+  );
+  showCard(
+    title,
+    text,
+    passwordFirst
+      ? [button('Use a password', usePassword, '.primary'), company]
+      : [
+          company,
+          providerRequired
+            ? el('p.hint', 'A guest? ', button('Use a password', usePassword, '.link'))
+            : button('Use a password', usePassword),
+        ],
+    more,
+    last !== 'guest' && renderAdvice(),
+  );
 }
 
 // renderAdvice is for those to whom the provider's button is the wrong one.
 function renderAdvice() {
   const { providerRequired } = state.hello.policy;
-  if (location.pathname === '/join') return !providerRequired && el('small', `No account at ${providerName()}? Use a password, which you choose next.`);
-  return location.pathname !== '/reset' && el('small', 'Is your account here not linked yet? ',
-    providerRequired ? 'Ask an administrator for a reset link.' : 'Use its password, and link it under Settings.', ' Otherwise you get a second account.');
+  if (location.pathname === '/join')
+    return !providerRequired && el('small', `No account at ${providerName()}? Use a password, which you choose next.`);
+  return (
+    location.pathname !== '/reset' &&
+    el(
+      'small',
+      'Is your account here not linked yet? ',
+      providerRequired ? 'Ask an administrator for a reset link.' : 'Use its password, and link it under Settings.',
+      ' Otherwise you get a second account.',
+    )
+  );
 }
 
 /** @param {Flow} flow */
 export async function signInWithPasskey({ back, done }) {
-  await openDevice({ signIn: { label: deviceLabel() }, ...await passkeyProof() }, { back, done }).catch((error) => {
-    throw error.code === 'E_BAD_PROOF' ? new Error('That passkey does not work here. It may have been removed from the account.') : error;
+  await openDevice({ signIn: { label: deviceLabel() }, ...(await passkeyProof()) }, { back, done }).catch((error) => {
+    throw error.code === 'E_BAD_PROOF'
+      ? new Error('That passkey does not work here. It may have been removed from the account.')
+      : error;
   });
 }
 
 /** @param {Sent.Call} call @param {Flow} flow */
 function askForCode(call, flow) {
   const { contact } = state.hello.policy;
-  showCard('Enter your code', 'This account needs more than its password.',
+  showCard(
+    'Enter your code',
+    'This account needs more than its password.',
     form(codeField(), 'Sign in', ({ code }) => openDevice({ ...call, ...codeProof(code) }, flow)),
-    mayHavePasskey() && [button('Sign in with a passkey', () => signInWithPasskey(flow)), call.useReset && el('small', 'With a passkey, you set the new password afterwards, under Settings.')],
-    el('small', `Lost your phone and your recovery codes? ${contact ? `Contact: ${isolated(contact)}` : 'Ask an administrator.'}`), textButton('Back', flow.back));
+    mayHavePasskey() && [
+      button('Sign in with a passkey', () => signInWithPasskey(flow)),
+      call.useReset && el('small', 'With a passkey, you set the new password afterwards, under Settings.'),
+    ],
+    el(
+      'small',
+      `Lost your phone and your recovery codes? ${contact ? `Contact: ${isolated(contact)}` : 'Ask an administrator.'}`,
+    ),
+    textButton('Back', flow.back),
+  );
 }
 
 /** askToEnrol repeats the call with a new factor. One entry then stores that, and opens the device. @param {Sent.Call} call @param {Flow} flow */
 function askToEnrol(call, flow) {
   const name = (call.login ?? call.signup ?? call.useReset)?.name ?? '';
   /** @type {Flow} */
-  const enrolling = { ...flow, done(reply, last) {
-    const enter = () => flow.done(reply, last);
-    if (last.way === 'WAY_NEW_FACTOR') return showRecoveryCodes(enrolment, enter);
-    // An answer was lost, or another tab was faster. So the servers may not have these codes.
-    showCard('Make new recovery codes', 'The set-up was interrupted before your codes were shown. Make new ones under Settings and Signing in.', button('Continue', enter, '.primary'));
-  } };
+  const enrolling = {
+    ...flow,
+    done(reply, last) {
+      const enter = () => flow.done(reply, last);
+      if (last.way === 'WAY_NEW_FACTOR') return showRecoveryCodes(enrolment, enter);
+      // An answer was lost, or another tab was faster. So the servers may not have these codes.
+      showCard(
+        'Make new recovery codes',
+        'The set-up was interrupted before your codes were shown. Make new ones under Settings and Signing in.',
+        button('Continue', enter, '.primary'),
+      );
+    },
+  };
   /** @type {Enrolment} */
-  const enrolment = { show: showCard, name, factors: [], recovery: newRecoveryCodes(), back: () => askToEnrol(call, flow), send: (proof) => openDevice({ ...call, ...proof }, enrolling) };
-  showCard('Protect your account', `${teamName()} requires more than a password. You set this up once.`,
+  const enrolment = {
+    show: showCard,
+    name,
+    factors: [],
+    recovery: newRecoveryCodes(),
+    back: () => askToEnrol(call, flow),
+    send: (proof) => openDevice({ ...call, ...proof }, enrolling),
+  };
+  showCard(
+    'Protect your account',
+    `${teamName()} requires more than a password. You set this up once.`,
     !whyNoPasskeys() && button('Add a passkey', () => enrolPasskey(enrolment), '.primary'),
-    button('Set up an authenticator app', () => enrolApp(enrolment), whyNoPasskeys() ? '.primary' : ''), textButton('Back', flow.back));
+    button('Set up an authenticator app', () => enrolApp(enrolment), whyNoPasskeys() ? '.primary' : ''),
+    textButton('Back', flow.back),
+  );
 }
 
 /** showStep goes on after a password that was not enough. @param {string} code @param {Sent.Call} call @param {Flow} flow */

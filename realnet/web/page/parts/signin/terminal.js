@@ -7,30 +7,50 @@ import { Refusal } from '../../net/refusals.js';
 import { codeError, copyButton, plainCode, randomCode, showDialog } from './elements.js';
 import { needFreshProof, runFresh } from './fresh.js';
 
-const oneDevice = () => !state.hello.policy.multiLogin && el('p.hint', 'This team allows one device at a time, so the terminal must take over from this browser.');
+const oneDevice = () =>
+  !state.hello.policy.multiLogin &&
+  el('p.hint', 'This team allows one device at a time, so the terminal must take over from this browser.');
 
 // checkWay refuses early, because no proof would be enough.
 function checkWay() {
-  if (state.me.mustLink || state.me.mustEnrol) throw new Refusal(state.me.mustLink ? 'E_LINK_NEEDED' : 'E_FACTOR_NEEDED');
+  if (state.me.mustLink || state.me.mustEnrol)
+    throw new Refusal(state.me.mustLink ? 'E_LINK_NEEDED' : 'E_FACTOR_NEEDED');
 }
 
 // approveTerminal never takes the code from an address, so a link alone cannot trick anybody into approving.
 export async function approveTerminal() {
   checkWay();
   await needFreshProof({ name: 'approve' });
-  const warning = el('p.caution', { id: 'approval-warning' }, el('b', 'Never enter a code that somebody else gave you.'),
-    ` The terminal that shows it can then read and write everything as ${state.me.name}.`);
-  const input = field('Code from your terminal', 'code', { autocapitalize: 'characters', maxLength: 64, placeholder: 'XXXX-XXXX-XXXX-XXXX' });
+  const warning = el(
+    'p.caution',
+    { id: 'approval-warning' },
+    el('b', 'Never enter a code that somebody else gave you.'),
+    ` The terminal that shows it can then read and write everything as ${state.me.name}.`,
+  );
+  const input = field('Code from your terminal', 'code', {
+    autocapitalize: 'characters',
+    maxLength: 64,
+    placeholder: 'XXXX-XXXX-XXXX-XXXX',
+  });
   input.children[0].setAttribute('aria-describedby', warning.id);
-  showDialog('Approve a terminal', ['Run ', el('code', `parley login ${state.me.name} --browser`), ', and type the code that it shows.'], warning, oneDevice(),
+  showDialog(
+    'Approve a terminal',
+    ['Run ', el('code', `parley login ${state.me.name} --browser`), ', and type the code that it shows.'],
+    warning,
+    oneDevice(),
     form(input, 'Approve', async (values) => {
       const [isShown, code] = [thisDialog(), plainCode(values.code)];
-      if (!/^[a-z0-8]{16}$/i.test(code)) throw codeError('The code has 16 letters and digits, and no 9. Compare it with the terminal.');
+      if (!/^[a-z0-8]{16}$/i.test(code))
+        throw codeError('The code has 16 letters and digits, and no 9. Compare it with the terminal.');
       await runFresh({ approveDevice: { code } }, null, { name: 'approve' });
       if (!isShown()) return;
-      showDialog('The code is approved', 'Your terminal signs in within a few seconds. If it goes on waiting, the code had a typing error.',
-        el('div.buttons', button('Done', closeDialog, '.primary'), button('Enter it again', approveTerminal)));
-    }));
+      showDialog(
+        'The code is approved',
+        'Your terminal signs in within a few seconds. If it goes on waiting, the code had a typing error.',
+        el('div.buttons', button('Done', closeDialog, '.primary'), button('Enter it again', approveTerminal)),
+      );
+    }),
+  );
 }
 
 export async function createSinglePassword() {
@@ -40,6 +60,11 @@ export async function createSinglePassword() {
   const hash = base64(new Uint8Array(await crypto.subtle.digest('SHA-256', utf8(password))));
   await runFresh({ createSinglePassword: { hash } }, null, { name: 'single password' });
   if (!isShown()) return;
-  showDialog('Your single-use password', `In the older program, sign in as ${state.me.name} with this password. It works once, within ten minutes. Give it to nobody.`,
-    el('p.key', el('code.secret', { translate: false }, password)), oneDevice(), el('div.buttons', button('Done', closeDialog, '.primary'), copyButton(password)));
+  showDialog(
+    'Your single-use password',
+    `In the older program, sign in as ${state.me.name} with this password. It works once, within ten minutes. Give it to nobody.`,
+    el('p.key', el('code.secret', { translate: false }, password)),
+    oneDevice(),
+    el('div.buttons', button('Done', closeDialog, '.primary'), copyButton(password)),
+  );
 }

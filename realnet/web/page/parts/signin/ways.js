@@ -31,12 +31,25 @@ export function showWays() {
     const needsHelp = linked || (factors.list.length > 0 && !mustLink);
     return [
       el('p.hint', summary(factors.list)),
-      el('ul.ways',
-        !linked && state.hello.policy.providerPage && row('Company account', `Sign in with ${providerName()}, in place of a password.`, action('Link', 'your company account', link)),
+      el(
+        'ul.ways',
+        !linked &&
+          state.hello.policy.providerPage &&
+          row(
+            'Company account',
+            `Sign in with ${providerName()}, in place of a password.`,
+            action('Link', 'your company account', link),
+          ),
         !linked && !mustLink && renderFactors(factors),
         needsHelp && [
           row('Terminal', 'Let parley on your computer sign in.', action('Approve', 'a terminal', approveTerminal)),
-          row('Single-use password', 'For an older program that asks only for a password.', action('Create', 'a single-use password', createSinglePassword))]),
+          row(
+            'Single-use password',
+            'For an older program that asks only for a password.',
+            action('Create', 'a single-use password', createSinglePassword),
+          ),
+        ],
+      ),
     ];
   });
 }
@@ -45,7 +58,10 @@ export function showWays() {
 function summary(factors) {
   if (state.me.linked) return `You sign in with ${providerName()}, and have no password here.`;
   if (state.me.mustLink) return 'Link your account now. Otherwise you need an administrator’s help to sign in again.';
-  if (factors.length === 0) return state.me.noPassword ? 'Your account has no password. Ask an administrator for a reset link.' : 'Only your password protects your account.';
+  if (factors.length === 0)
+    return state.me.noPassword
+      ? 'Your account has no password. Ask an administrator for a reset link.'
+      : 'Only your password protects your account.';
   return `You sign in with ${factors.some((f) => f.passkey) ? 'a passkey, or with ' : ''}your password and a ${factors.every((f) => f.passkey) ? 'recovery ' : ''}code.`;
 }
 
@@ -55,35 +71,85 @@ function renderFactors({ list, recovery }) {
   /** @param {(enrolment: Enrolment) => unknown} begin */
   const add = (begin) => () => needFreshProof().then(() => begin(newEnrolment(list, list.length === 0)));
   /** @param {Received.Factor} f */
-  const use = (f) => (f.passkey && f.host !== location.hostname ? `Works only at ${f.host}.` : f.used ? `Last used on ${day(f.used)}.` : `Added on ${day(f.added)}.`);
-  const renew = () => confirm('Make new recovery codes?', 'Your present codes stop working.', 'Make new codes', () => sendFactor(newEnrolment(list, true), {}), '.primary');
+  const use = (f) =>
+    f.passkey && f.host !== location.hostname
+      ? `Works only at ${f.host}.`
+      : f.used
+        ? `Last used on ${day(f.used)}.`
+        : `Added on ${day(f.added)}.`;
+  const renew = () =>
+    confirm(
+      'Make new recovery codes?',
+      'Your present codes stop working.',
+      'Make new codes',
+      () => sendFactor(newEnrolment(list, true), {}),
+      '.primary',
+    );
   return [
-    row('Passkeys', whyNoPasskeys() || 'Your fingerprint, face or PIN, in place of a password.', !whyNoPasskeys() && action('Add', 'a passkey', add(enrolPasskey))),
-    list.filter((f) => f.passkey).map((f) => Object.assign(row(el('bdi', f.name || 'A passkey'), use(f), action('Remove', `the passkey ${f.name}`, () => remove(f, list))), { className: 'passkey' })),
-    app ? row('Authenticator app', use(app), action('Replace', 'the app', add(enrolApp)), action('Remove', 'the app', () => remove(app, list)))
-      : row('Authenticator app', 'A code from your phone, after your password.', action('Set up', 'an authenticator app', add(enrolApp))),
-    list.length > 0 && row('Recovery codes', `${recovery} of 10 left.${recovery < 3 ? ' Make new ones now.' : ''}`, action('Renew', 'the recovery codes', renew)),
+    row(
+      'Passkeys',
+      whyNoPasskeys() || 'Your fingerprint, face or PIN, in place of a password.',
+      !whyNoPasskeys() && action('Add', 'a passkey', add(enrolPasskey)),
+    ),
+    list
+      .filter((f) => f.passkey)
+      .map((f) =>
+        Object.assign(
+          row(
+            el('bdi', f.name || 'A passkey'),
+            use(f),
+            action('Remove', `the passkey ${f.name}`, () => remove(f, list)),
+          ),
+          { className: 'passkey' },
+        ),
+      ),
+    app
+      ? row(
+          'Authenticator app',
+          use(app),
+          action('Replace', 'the app', add(enrolApp)),
+          action('Remove', 'the app', () => remove(app, list)),
+        )
+      : row(
+          'Authenticator app',
+          'A code from your phone, after your password.',
+          action('Set up', 'an authenticator app', add(enrolApp)),
+        ),
+    list.length > 0 &&
+      row(
+        'Recovery codes',
+        `${recovery} of 10 left.${recovery < 3 ? ' Make new ones now.' : ''}`,
+        action('Renew', 'the recovery codes', renew),
+      ),
   ];
 }
 
 /** @param {Received.Factor[]} factors @param {boolean} withCodes */
 function newEnrolment(factors, withCodes) {
   /** @type {Enrolment} */
-  const enrolment = { show: showDialog, name: state.me.name, factors, recovery: withCodes ? newRecoveryCodes() : undefined, back: showWays, async send(proof) {
-    const isShown = thisDialog();
-    await runFresh({ addFactor: {} }, proof);
-    state.me.mustEnrol = false;
-    remind();
-    // even if the dialog was closed, as this is the only copy
-    if (withCodes) showRecoveryCodes(enrolment, showWays);
-    else if (isShown()) showWays();
-  } };
+  const enrolment = {
+    show: showDialog,
+    name: state.me.name,
+    factors,
+    recovery: withCodes ? newRecoveryCodes() : undefined,
+    back: showWays,
+    async send(proof) {
+      const isShown = thisDialog();
+      await runFresh({ addFactor: {} }, proof);
+      state.me.mustEnrol = false;
+      remind();
+      // even if the dialog was closed, as this is the only copy
+      if (withCodes) showRecoveryCodes(enrolment, showWays);
+      else if (isShown()) showWays();
+    },
+  };
   return enrolment;
 }
 
 /** @param {Received.Factor} factor @param {Received.Factor[]} all */
 function remove({ id, passkey }, all) {
-  if (all.length === 1 && state.hello.policy.factorRequired) throw new Error('This team requires a passkey or an authenticator app. Add another before you remove this one.');
+  if (all.length === 1 && state.hello.policy.factorRequired)
+    throw new Error('This team requires a passkey or an authenticator app. Add another before you remove this one.');
   const text = `It stops working.${all.length === 1 ? ' So do your recovery codes, and your password alone signs you in again.' : ''} If it was lost, also sign it out under Devices.`;
   confirm(`Remove ${passkey ? 'this passkey' : 'the app'}?`, text, 'Remove', async () => {
     const isShown = thisDialog();
@@ -94,7 +160,13 @@ function remove({ id, passkey }, all) {
 
 async function link() {
   await needFreshProof();
-  showDialog('Link your account', `You keep your name and your messages, and from then on sign in only with ${providerName()}. `
-    + 'Your password, passkeys and codes are removed. You cannot undo this yourself.',
-  form([], `Continue with ${providerName()}`, () => leaveForProvider({ task: { name: 'ways' }, links: true, fresh: true })), textButton('Back', showWays));
+  showDialog(
+    'Link your account',
+    `You keep your name and your messages, and from then on sign in only with ${providerName()}. ` +
+      'Your password, passkeys and codes are removed. You cannot undo this yourself.',
+    form([], `Continue with ${providerName()}`, () =>
+      leaveForProvider({ task: { name: 'ways' }, links: true, fresh: true }),
+    ),
+    textButton('Back', showWays),
+  );
 }

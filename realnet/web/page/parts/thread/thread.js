@@ -32,7 +32,12 @@ export class ThreadPane {
   constructor(close) {
     this.close = close;
     const closer = el('button.icon.close', { ariaLabel: 'Close the thread', onclick: close });
-    fill($('thread'), el('header', el('div.titles', this.#title, this.#subject), this.#follow, closer), this.#timeline.element, this.#footer);
+    fill(
+      $('thread'),
+      el('header', el('div.titles', this.#title, this.#subject), this.#follow, closer),
+      this.#timeline.element,
+      this.#footer,
+    );
     this.#timeline.onrender = () => this.#render();
     onActivity((id, seq) => id === this.#conversation.id && seq === this.#root && this.#render());
     on('changed', (c) => {
@@ -41,7 +46,12 @@ export class ThreadPane {
       this.#render();
     });
     $('thread').onkeydown = ({ key, target, altKey, shiftKey, ctrlKey, metaKey }) => {
-      if (key === 'ArrowLeft' && /** @type {Element} */ (target).matches('article') && !(altKey || shiftKey || ctrlKey || metaKey)) close();
+      if (
+        key === 'ArrowLeft' &&
+        /** @type {Element} */ (target).matches('article') &&
+        !(altKey || shiftKey || ctrlKey || metaKey)
+      )
+        close();
     };
   }
 
@@ -88,10 +98,14 @@ export class ThreadPane {
     fill(this.#title, 'Thread ', el('span', audienceOf(c)));
     // In a long thread the root is out of sight, and this line leads to it.
     const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), summaryOf(m) || whyNoText(m)]] : [];
-    reconcile(this.#subject, subject, String, ([href, name, text]) => el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)));
+    reconcile(this.#subject, subject, String, ([href, name, text]) =>
+      el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)),
+    );
     const label = this.#isFollowing() ? 'Unfollow' : 'Follow';
     if (this.#follow.textContent !== label) fill(this.#follow, label);
-    this.#follow.title = this.#isFollowing() ? 'Stop counting new replies as unread' : 'Count new replies as unread, and list this thread under Threads';
+    this.#follow.title = this.#isFollowing()
+      ? 'Stop counting new replies as unread'
+      : 'Count new replies as unread, and list this thread under Threads';
     this.#follow.hidden = !c.member || !m;
   }
 

@@ -18,7 +18,8 @@ const textAt = (bytes, at, length) => decoder.decode(bytes.subarray(at, at + len
 const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** @param {Blob} blob @param {number} from @param {number} to */
-const read = async (blob, from, to) => new Uint8Array(await blob.slice(from, Math.min(to, from + MAX_BYTES)).arrayBuffer());
+const read = async (blob, from, to) =>
+  new Uint8Array(await blob.slice(from, Math.min(to, from + MAX_BYTES)).arrayBuffer());
 
 /** positions lists where a text stands. @param {Uint8Array} bytes @param {string} text */
 function positions(bytes, text) {
@@ -46,14 +47,22 @@ function eraseGPS(bytes, at) {
 
   /** @param {number} start */
   function directory(start) {
-    const n = start < 8 || start + 2 > tiff.length ? 0 : Math.min(view.getUint16(start, isLittle), Math.floor((tiff.length - start - 2) / 12));
+    const n =
+      start < 8 || start + 2 > tiff.length
+        ? 0
+        : Math.min(view.getUint16(start, isLittle), Math.floor((tiff.length - start - 2) / 12));
     return Array.from({ length: n }, (_, i) => start + 2 + 12 * i).map((entry) => ({
-      tag: view.getUint16(entry, isLittle), type: view.getUint16(entry + 2, isLittle),
-      count: view.getUint32(entry + 4, isLittle), value: view.getUint32(entry + 8, isLittle),
+      tag: view.getUint16(entry, isLittle),
+      type: view.getUint16(entry + 2, isLittle),
+      count: view.getUint32(entry + 4, isLittle),
+      value: view.getUint32(entry + 8, isLittle),
     }));
   }
 
-  const start = directory(view.getUint32(4, isLittle)).find(({ tag, type, count }) => tag === GPS_POINTER && [4, 13].includes(type) && count === 1)?.value ?? 0;
+  const start =
+    directory(view.getUint32(4, isLittle)).find(
+      ({ tag, type, count }) => tag === GPS_POINTER && [4, 13].includes(type) && count === 1,
+    )?.value ?? 0;
   const entries = directory(start);
   if (!entries.some(({ tag }) => tag > 0 && tag <= LAST_GPS_TAG)) return false; // tag 0 is only a version
   for (const { type, count, value } of entries) {
@@ -67,7 +76,10 @@ function eraseGPS(bytes, at) {
 // ---- XMP is XML, so spaces can take the place of a property. A JPEG may cut it into segments, whose headers have the bytes 0 and 255.
 
 const PLACE = String.raw`[\w-]{1,32}:(?:GPS\w*|Gps\w*|Latitude|Longt?itude|\w{0,16}Altitude|City|State|Country\w*|Location\w*|Sublocation)`;
-const PROPERTY = new RegExp(String.raw`<(${PLACE})(?:\s[^>\0\xff]*)?(?<!/)>[^\0\xff]*?</\1>|\s${PLACE}\s*=\s*(?:"[^"\0\xff]*"|'[^'\0\xff]*')`, 'g');
+const PROPERTY = new RegExp(
+  String.raw`<(${PLACE})(?:\s[^>\0\xff]*)?(?<!/)>[^\0\xff]*?</\1>|\s${PLACE}\s*=\s*(?:"[^"\0\xff]*"|'[^'\0\xff]*')`,
+  'g',
+);
 
 /** @param {Uint8Array} bytes @param {number} at */
 function eraseXMP(bytes, at) {
@@ -88,7 +100,7 @@ const eraseResource = (bytes, at) => eraseIPTC(bytes, at + 6 + ((bytes[at + 6] +
 function eraseIPTC(bytes, at) {
   let erased = false;
   for (let set = at, length; bytes[set] === 0x1c && bytes[set + 3] < 0x80; set += 5 + length) {
-    length = bytes[set + 3] << 8 | bytes[set + 4];
+    length = (bytes[set + 3] << 8) | bytes[set + 4];
     if (bytes[set + 1] !== 2 || !IPTC_PLACES.includes(bytes[set + 2])) continue;
     bytes.fill(SPACE, set + 5, set + 5 + length);
     erased = true;
@@ -107,7 +119,11 @@ function boxesIn(bytes) {
   for (let at = 0, size; at + 8 <= bytes.length && boxes.length < MAX_BOXES; at += size) {
     size = viewOf(bytes).getUint32(at);
     if (size < 8 || at + size > bytes.length) break;
-    boxes.push({ name: textAt(bytes, at + 4, 4), whole: bytes.subarray(at, at + size), content: bytes.subarray(at + 8, at + size) });
+    boxes.push({
+      name: textAt(bytes, at + 4, 4),
+      whole: bytes.subarray(at, at + size),
+      content: bytes.subarray(at + 8, at + size),
+    });
   }
   return boxes;
 }
@@ -115,7 +131,8 @@ function boxesIn(bytes) {
 /** eraseItems blanks the items of a meta box that tell a place, and renames their keys. @param {Uint8Array} meta */
 function eraseItems(meta) {
   const boxes = boxesIn(meta.subarray(meta.subarray(0, 4).some(Boolean) ? 0 : 4)); // only MP4 has a version first
-  const inside = (/** @type {string} */ name, skip = 0) => boxesIn(boxes.find((box) => box.name === name)?.content.subarray(skip) ?? new Uint8Array());
+  const inside = (/** @type {string} */ name, skip = 0) =>
+    boxesIn(boxes.find((box) => box.name === name)?.content.subarray(skip) ?? new Uint8Array());
   const keys = inside('keys', 8);
   let erased = false;
   for (const { name, whole, content } of inside('ilst')) {
@@ -132,7 +149,8 @@ function eraseItems(meta) {
 /** @param {MovieBox} box @returns {boolean} */
 function eraseInBox({ name, whole, content }, depth = 0) {
   if (name === 'meta') return eraseItems(content);
-  if (['moov', 'trak', 'udta'].includes(name) && depth < 4) return boxesIn(content).filter((box) => eraseInBox(box, depth + 1)).length > 0;
+  if (['moov', 'trak', 'udta'].includes(name) && depth < 4)
+    return boxesIn(content).filter((box) => eraseInBox(box, depth + 1)).length > 0;
   if (name !== '©xyz' && name !== 'loci') return false;
   whole.fill(0, 8).set(new TextEncoder().encode('free'), 4);
   return true;
@@ -148,18 +166,24 @@ function eraseInMovie(bytes, at) {
 
 /** @type {[beginning: string, eraser: (bytes: Uint8Array, at: number) => boolean][]} */
 const METADATA = [
-  ['II*\0', eraseGPS], ['MM\0*', eraseGPS], ['<rdf:RDF', eraseXMP], ['8BIM\x04\x04', eraseResource], ['\x1c\x02\0\0\x02', eraseIPTC], ['moov', eraseInMovie],
+  ['II*\0', eraseGPS],
+  ['MM\0*', eraseGPS],
+  ['<rdf:RDF', eraseXMP],
+  ['8BIM\x04\x04', eraseResource],
+  ['\x1c\x02\0\0\x02', eraseIPTC],
+  ['moov', eraseInMovie],
 ];
 
 /** @param {Uint8Array} bytes */
-const erase = (bytes) => METADATA.flatMap(([beginning, eraser]) => positions(bytes, beginning).filter((at) => eraser(bytes, at))).length > 0;
+const erase = (bytes) =>
+  METADATA.flatMap(([beginning, eraser]) => positions(bytes, beginning).filter((at) => eraser(bytes, at))).length > 0;
 
 /** @param {Uint8Array} bytes */
 function crc32(bytes) {
   let crc = ~0;
   for (const byte of bytes) {
     crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc >>> 1 ^ (crc & 1 ? 0xedb88320 : 0);
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0);
   }
   return ~crc >>> 0;
 }
@@ -172,7 +196,12 @@ function eraseInPNG(bytes) {
   const view = viewOf(bytes);
   /** @type {Uint8Array[]} each with its type, and without length and checksum */
   const chunks = [];
-  for (let at = 8, end; at + 12 <= bytes.length && (end = at + 8 + view.getUint32(at)) + 4 <= bytes.length; at = end + 4) chunks.push(bytes.subarray(at + 4, end));
+  for (
+    let at = 8, end;
+    at + 12 <= bytes.length && (end = at + 8 + view.getUint32(at)) + 4 <= bytes.length;
+    at = end + 4
+  )
+    chunks.push(bytes.subarray(at + 4, end));
   const beginning = (/** @type {RegExp} */ pattern) => chunks.filter((chunk) => pattern.test(textAt(chunk, 0, 32)));
   const changed = beginning(/^(eXIf|iTXt|tEXt)/).filter(erase);
   if (changed.length + beginning(/^(tEXt|zTXt|iTXt)exif:GPS/).length === 0) return false;
@@ -204,11 +233,13 @@ async function metadataOfMovie(blob) {
 export async function withoutLocation(blob) {
   const head = textAt(await read(blob, 0, 12), 0, 12);
   const isPNG = head.startsWith('PNG\r\n', 1);
-  const isPicture = isPNG || /^(\xff\xd8\xff|RIFF.{4}WEBP|II\*\0|MM\0\*|.{4}ftyp(he[iv].|mif.|msf1|avi[fs]))/s.test(head);
+  const isPicture =
+    isPNG || /^(\xff\xd8\xff|RIFF.{4}WEBP|II\*\0|MM\0\*|.{4}ftyp(he[iv].|mif.|msf1|avi[fs]))/s.test(head);
   const isMovie = /^.{4}(ftyp|moov|mdat|wide)/s.test(head);
   for (const [from, to] of isPicture ? [[0, blob.size]] : isMovie ? await metadataOfMovie(blob) : []) {
     const bytes = await read(blob, from, to);
-    if (isPNG ? eraseInPNG(bytes) : erase(bytes)) blob = new Blob([blob.slice(0, from), bytes, blob.slice(from + bytes.length)], { type: blob.type });
+    if (isPNG ? eraseInPNG(bytes) : erase(bytes))
+      blob = new Blob([blob.slice(0, from), bytes, blob.slice(from + bytes.length)], { type: blob.type });
   }
   return blob;
 }

@@ -26,22 +26,29 @@ const idsIn = (lines) => lines.flatMap((line) => line.files ?? []).map((f) => f.
 const versionOf = (line) => [line.id, line.round, idsIn([line])].join();
 
 /** move takes a line out of those that are held, unless it has changed. @param {Line} line @param {(box: Box, line: Line) => void} place */
-const move = (line, place) => update((b) => {
-  const i = b.held.findIndex((held) => versionOf(held) === versionOf(line));
-  if (i >= 0) place(b, b.held.splice(i, 1)[0]);
-});
+const move = (line, place) =>
+  update((b) => {
+    const i = b.held.findIndex((held) => versionOf(held) === versionOf(line));
+    if (i >= 0) place(b, b.held.splice(i, 1)[0]);
+  });
 
 /** release lets the outbox send a line. The body has the names that the server has given the files. @param {Line} line @param {Uploaded[]} uploads */
-const release = (line, uploads) => move(line, (b, held) => {
-  const files = uploads.map((u) => u.file);
-  held.history = [...new Set(uploads.map((u) => u.history))].join(); // several are never the present one
-  const body = withFiles(held.words ?? '', files.map((f) => f.name));
-  for (const command of [held.command, held.about?.instead]) Object.assign(command?.send ?? {}, { body, files: files.map(idOf) });
-  b.lines.push(held);
-});
+const release = (line, uploads) =>
+  move(line, (b, held) => {
+    const files = uploads.map((u) => u.file);
+    held.history = [...new Set(uploads.map((u) => u.history))].join(); // several are never the present one
+    const body = withFiles(
+      held.words ?? '',
+      files.map((f) => f.name),
+    );
+    for (const command of [held.command, held.about?.instead])
+      Object.assign(command?.send ?? {}, { body, files: files.map(idOf) });
+    b.lines.push(held);
+  });
 
 /** @param {Line} line @param {string} why */
-const fail = (line, why) => move(line, (b, held) => b.failed.push({ ...held, code: 'E_UPLOAD', why, lastRound: (held.round ?? 0) + ROUNDS }));
+const fail = (line, why) =>
+  move(line, (b, held) => b.failed.push({ ...held, code: 'E_UPLOAD', why, lastRound: (held.round ?? 0) + ROUNDS }));
 
 /** @param {Line} line */
 async function finish(line) {
@@ -70,18 +77,28 @@ function follow(now) {
 const changeable = (b, id) => b?.held.concat(b.failed).find((line) => line.id === id);
 
 /** removeFile takes one file out of a message, and with the last of its content the message itself. @param {string} id of the line @param {Attached} file */
-const removeFile = (id, file) => update((b) => {
-  const line = changeable(b, id);
-  if (!line) return;
-  line.files = line.files?.filter((f) => f.id !== file.id) ?? [];
-  line.text = withFiles(line.words ?? '', line.files.map((f) => f.name));
-  if (line.why?.startsWith(isolated(file.name))) line.why = 'You can send the rest.';
-  [b.held, b.failed] = [b.held, b.failed].map((lines) => lines.filter((other) => other.text));
-});
+const removeFile = (id, file) =>
+  update((b) => {
+    const line = changeable(b, id);
+    if (!line) return;
+    line.files = line.files?.filter((f) => f.id !== file.id) ?? [];
+    line.text = withFiles(
+      line.words ?? '',
+      line.files.map((f) => f.name),
+    );
+    if (line.why?.startsWith(isolated(file.name))) line.why = 'You can send the rest.';
+    [b.held, b.failed] = [b.held, b.failed].map((lines) => lines.filter((other) => other.text));
+  });
 
 /** showFiles puts tiles in the place of the lines that name a pending message's files. @param {HTMLElement} text @param {Line} line */
 export async function showFiles(text, { id, code, words, files = [] }) {
-  const tiles = files.map((f) => renderTile(f, () => removeFile(id, f), () => Boolean(changeable(box, id))));
+  const tiles = files.map((f) =>
+    renderTile(
+      f,
+      () => removeFile(id, f),
+      () => Boolean(changeable(box, id)),
+    ),
+  );
   const list = el('ul.tiles', { ariaLabel: 'Files' }, tiles);
   fill(text, words).after(list);
   const uploads = files.map((f) => uploadOf(f));
@@ -92,8 +109,10 @@ export async function showFiles(text, { id, code, words, files = [] }) {
 }
 
 /** @returns {Attached[]} the files of all drafts, which chat/drafts.js stores with their targets */
-const inDrafts = () => Object.keys(localStorage).filter((key) => key.startsWith(`${accountKey()}/target `))
-  .flatMap((key) => JSON.parse(localStorage.getItem(key) ?? '{}').files ?? []);
+const inDrafts = () =>
+  Object.keys(localStorage)
+    .filter((key) => key.startsWith(`${accountKey()}/target `))
+    .flatMap((key) => JSON.parse(localStorage.getItem(key) ?? '{}').files ?? []);
 
 async function unneeded() {
   const kept = await keptIDs();

@@ -12,11 +12,16 @@ export const mayBePicture = ({ type }) => /^image\/(png|jpeg|gif|webp|avif|heic|
 export async function drawSquare(blob, side) {
   const image = new Image();
   try {
-    await new Promise((resolve, reject) => Object.assign(image, {
-      onload: resolve, onerror: () => reject(new Error('This browser cannot read that picture. Choose a JPEG or a PNG.')), src: URL.createObjectURL(blob),
-    }));
+    await new Promise((resolve, reject) =>
+      Object.assign(image, {
+        onload: resolve,
+        onerror: () => reject(new Error('This browser cannot read that picture. Choose a JPEG or a PNG.')),
+        src: URL.createObjectURL(blob),
+      }),
+    );
     const { naturalWidth: width, naturalHeight: height } = image;
-    if (width * height > MAX_PIXELS) throw new Error(`A picture can have up to ${MAX_PIXELS / 1e6} million pixels. Choose a smaller one.`);
+    if (width * height > MAX_PIXELS)
+      throw new Error(`A picture can have up to ${MAX_PIXELS / 1e6} million pixels. Choose a smaller one.`);
     await image.decode().catch(() => {}); // otherwise drawing decodes it, and the page waits
     const part = Math.min(width, height);
     const canvas = document.createElement('canvas');
@@ -25,7 +30,7 @@ export async function drawSquare(blob, side) {
     Object.assign(pen, { imageSmoothingQuality: 'high', fillStyle: '#fff' });
     pen.fillRect(0, 0, side, side);
     const scale = canvas.width / part;
-    pen.drawImage(image, (part - width) / 2 * scale, (part - height) / 2 * scale, width * scale, height * scale);
+    pen.drawImage(image, ((part - width) / 2) * scale, ((part - height) / 2) * scale, width * scale, height * scale);
     return canvas;
   } finally {
     URL.revokeObjectURL(image.src);

@@ -29,7 +29,10 @@ export const onUploads = (listener) => listeners.push(listener);
 
 function changed() {
   // for chat/update.js
-  document.body.classList.toggle('uploading', [...uploads.values()].some((u) => u.isAtRisk() || u.status.phase === 'sending'));
+  document.body.classList.toggle(
+    'uploading',
+    [...uploads.values()].some((u) => u.isAtRisk() || u.status.phase === 'sending'),
+  );
   for (const listener of listeners) listener();
 }
 
@@ -54,12 +57,17 @@ const drawing = limited(1);
 const sending = limited(2); // a browser opens only six connections to a server
 
 /** copyOf is needed because a private window would store only the path of a file. A large one might not fit into memory. @param {Blob} blob */
-const copyOf = (blob) => (blob.size > MAX_COPY ? blob : new Response(blob.stream(), { headers: { 'Content-Type': blob.type } }).blob().catch(() => blob));
+const copyOf = (blob) =>
+  blob.size > MAX_COPY
+    ? blob
+    : new Response(blob.stream(), { headers: { 'Content-Type': blob.type } }).blob().catch(() => blob);
 
 // A file's id is a position in the log, so a restore or a rollback gives it to another file. It counts only in its own history.
 async function currentHistory() {
   let history = '';
-  await update((box) => { history = Outbox.historyOf(box); });
+  await update((box) => {
+    history = Outbox.historyOf(box);
+  });
   return history;
 }
 
@@ -77,9 +85,13 @@ export async function uploadBlob(blob, name, key, watcher) {
 
 /** runOnFile gives a command that names a file, unless its id may mean another one. @param {'dropFile' | 'setPhoto'} verb @param {Uploaded} uploaded */
 export async function runOnFile(verb, { file, history }) {
-  if (history !== await currentHistory()) throw new Error('The servers have gone back to an older state. Try again.');
+  if (history !== (await currentHistory())) throw new Error('The servers have gone back to an older state. Try again.');
   const named = { file: idOf(file) };
-  return run(verb === 'dropFile' ? { dropFile: named } : { setPhoto: named }, null, aboutMessage({ index: named.file }));
+  return run(
+    verb === 'dropFile' ? { dropFile: named } : { setPhoto: named },
+    null,
+    aboutMessage({ index: named.file }),
+  );
 }
 
 /** dropFile may fail: the file may have expired, or a message may name it. @param {Uploaded} uploaded */
@@ -113,9 +125,9 @@ class Upload {
 
   thumbnail() {
     const find = async () => this.#prepared ?? this.#original ?? read('bytes', this.attached.id);
-    return this.#thumbnail ??= find()
+    return (this.#thumbnail ??= find()
       .then((blob) => blob ?? this.#running?.then(find, find)) // another tab may still be writing the bytes
-      .then((blob) => (blob ? drawing(() => drawThumbnail(blob)) : null));
+      .then((blob) => (blob ? drawing(() => drawThumbnail(blob)) : null)));
   }
 
   /** stored gives the file that the cluster has, from this round or a later one. It uploads it if need be, also after a refusal. */
@@ -127,7 +139,7 @@ class Upload {
   // look finds the status of an upload that nobody has started, such as that of a failed message.
   async look() {
     const { id } = this.attached;
-    const kept = this.#original ?? this.#prepared ?? await read('bytes', id) ?? await read('stored', id);
+    const kept = this.#original ?? this.#prepared ?? (await read('bytes', id)) ?? (await read('stored', id));
     if (!this.#running && this.status.phase === 'waiting') this.#report({ phase: kept ? 'kept' : 'gone' });
   }
 
@@ -155,15 +167,17 @@ class Upload {
   async #store(round) {
     const { id, name } = this.attached;
     const old = await read('stored', id);
-    if (old && old.round >= round && old.history === await currentHistory()) return old;
-    const bytes = this.#prepared ??= this.#original ? await reading(() => this.#prepare()) : await read('bytes', id);
+    if (old && old.round >= round && old.history === (await currentHistory())) return old;
+    const bytes = (this.#prepared ??= this.#original ? await reading(() => this.#prepare()) : await read('bytes', id));
     if (!bytes) throw new Error('This browser no longer has the file. Remove it, and attach it again.');
     if (old) await dropFile(old); // it would count for the quota
-    const uploaded = await sending(() => uploadBlob(bytes, name, `${BigInt(id) + BigInt(round)}`, {
-      signal: this.ending.signal,
-      onprogress: (fraction) => this.#report({ phase: 'sending', fraction }),
-      onwait: (why) => this.#report({ phase: 'waiting', why }),
-    }));
+    const uploaded = await sending(() =>
+      uploadBlob(bytes, name, `${BigInt(id) + BigInt(round)}`, {
+        signal: this.ending.signal,
+        onprogress: (fraction) => this.#report({ phase: 'sending', fraction }),
+        onwait: (why) => this.#report({ phase: 'waiting', why }),
+      }),
+    );
     await write('stored', id, { round, ...uploaded });
     return { round, ...uploaded };
   }
@@ -174,7 +188,7 @@ class Upload {
     const { id } = this.attached;
     const original = /** @type {Blob} */ (this.#original);
     const blob = await withoutLocation(original).catch(() => Promise.reject(new Error(UNREADABLE)));
-    const kept = await write('bytes', id, await copyOf(blob)) && await read('bytes', id);
+    const kept = (await write('bytes', id, await copyOf(blob))) && (await read('bytes', id));
     [this.hadLocation, this.isUnkept, this.#original] = [blob !== original, !kept, undefined];
     changed();
     return kept || blob;

@@ -22,7 +22,9 @@ function openDatabase() {
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {
       const db = opening.result;
-      db.onclose = () => { database = null; };
+      db.onclose = () => {
+        database = null;
+      };
       db.onversionchange = () => {
         db.close();
         database = null;
@@ -43,7 +45,10 @@ async function transact(table, mode, use, mayRepeat = true) {
       transaction.onabort = () => reject(transaction.error);
     });
   } catch (error) {
-    database?.then((db) => db.close(), () => {});
+    database?.then(
+      (db) => db.close(),
+      () => {},
+    );
     database = null;
     if (mayRepeat) return transact(table, mode, use, false); // iOS ends connections in the background, without an event
     throw error;
@@ -54,12 +59,19 @@ async function transact(table, mode, use, mayRepeat = true) {
 export const read = (table, id) => transact(table, 'readonly', (rows) => rows.get(id)).catch(() => undefined);
 
 /** write says whether the browser has taken the value. @template {keyof Tables} T @param {T} table @param {string} id @param {Tables[T]} value */
-export const write = (table, id, value) => transact(table, 'readwrite', (rows) => rows.put(value, id)).then(() => true, () => false);
+export const write = (table, id, value) =>
+  transact(table, 'readwrite', (rows) => rows.put(value, id)).then(
+    () => true,
+    () => false,
+  );
 
 /** @param {string} id */
-export const erase = (id) => Promise.allSettled(TABLES.map((table) => transact(table, 'readwrite', (rows) => rows.delete(id))));
+export const erase = (id) =>
+  Promise.allSettled(TABLES.map((table) => transact(table, 'readwrite', (rows) => rows.delete(id))));
 
 export async function keptIDs() {
-  const lists = await Promise.all(TABLES.map((table) => transact(table, 'readonly', (rows) => rows.getAllKeys()).catch(() => [])));
+  const lists = await Promise.all(
+    TABLES.map((table) => transact(table, 'readonly', (rows) => rows.getAllKeys()).catch(() => [])),
+  );
   return [...new Set(lists.flat().map(String))];
 }

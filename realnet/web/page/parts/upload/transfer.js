@@ -20,19 +20,25 @@ const MAX_WASTED = 4; // uploads of the whole file that end with "try again"
  */
 const LIMITS = {
   'max-file': 'A file can have up to #. Make it smaller, or ask an operator to raise the setting max-file.',
-  'file-quota': 'Your files can take # in all. Remove some from your drafts, or ask an operator to raise the setting file-quota.',
+  'file-quota':
+    'Your files can take # in all. Remove some from your drafts, or ask an operator to raise the setting file-quota.',
   'file-quota-cluster': 'All files here can take # together. Ask an operator to raise the setting file-quota-cluster.',
-  'guest-daily-files': 'A guest can upload # in a day. Try again tomorrow, or ask an administrator to raise the setting guest-daily-files.',
-  'waiting-files': 'You have # files that are in no message yet. Send or remove those in your drafts. The others expire after a day.',
+  'guest-daily-files':
+    'A guest can upload # in a day. Try again tomorrow, or ask an administrator to raise the setting guest-daily-files.',
+  'waiting-files':
+    'You have # files that are in no message yet. Send or remove those in your drafts. The others expire after a day.',
 };
 
 /** @param {Refused} refused */
 export function explainUpload({ code, label = '', why = '' }) {
   const [name, value = ''] = label.split('=');
   if (LIMITS[name]) return LIMITS[name].replace('#', value.replace(/(\d)([A-Za-z])/, '$1 $2'));
-  if (code === 'E_EMPTY') return 'The file is empty. If it is still being written or downloaded, attach it again later.';
-  if (code === 'E_NO_SPACE') return 'The servers have no room for this file. Ask an operator for more disk space. You can still send texts.';
-  if (code === 'E_BUCKET') return `The storage for files does not work${why && ` (${why})`}. Try again later, or tell an operator.`;
+  if (code === 'E_EMPTY')
+    return 'The file is empty. If it is still being written or downloaded, attach it again later.';
+  if (code === 'E_NO_SPACE')
+    return 'The servers have no room for this file. Ask an operator for more disk space. You can still send texts.';
+  if (code === 'E_BUCKET')
+    return `The storage for files does not work${why && ` (${why})`}. Try again later, or tell an operator.`;
   return explain(code, { why });
 }
 
@@ -55,7 +61,7 @@ function post(address, path, body, tries, { signal, onprogress }) {
   let [heard, isWhole] = [performance.now(), false];
   const watch = setInterval(() => {
     const hasLeft = state.online && state.connection !== connection && chosenServer().address !== address;
-    const patience = (hasLeft ? LEFT_MS : SILENT_MS) + Number(isWhole) * (body?.size ?? 0) / BYTES_PER_MS;
+    const patience = (hasLeft ? LEFT_MS : SILENT_MS) + (Number(isWhole) * (body?.size ?? 0)) / BYTES_PER_MS;
     if (performance.now() - heard > patience * 2 ** Math.min(tries, 4)) request.abort();
   }, 500);
   // a whole file is stored anyway, and only its id lets the page remove it
@@ -84,7 +90,9 @@ function post(address, path, body, tries, { signal, onprogress }) {
 async function attempt(address, blob, name, key, tries, watcher) {
   const checked = await post(address, `/api/files/check?size=${blob.size}&key=${key}`, null, tries, watcher);
   watcher.signal?.throwIfAborted();
-  return checked.status === 204 ? post(address, `/api/files?${new URLSearchParams({ name, key })}`, blob, tries, watcher) : checked;
+  return checked.status === 204
+    ? post(address, `/api/files?${new URLSearchParams({ name, key })}`, blob, tries, watcher)
+    : checked;
 }
 
 /**
@@ -111,16 +119,24 @@ export async function transfer(blob, name, key, watcher) {
       continue;
     }
     if (code && status !== 408 && status !== 503) throw new Error(explainUpload({ ...answer, code }));
-    if (status === 413) throw new Error('A proxy in front of Parley refuses a file of this size. Ask an operator to raise its limit.');
+    if (status === 413)
+      throw new Error('A proxy in front of Parley refuses a file of this size. Ask an operator to raise its limit.');
     if (status === 404 || status === 405) throw new Error(explain('E_OLDER_SERVER'));
-    await blob.slice(-1).arrayBuffer().catch(() => Promise.reject(new Error(UNREADABLE)));
+    await blob
+      .slice(-1)
+      .arrayBuffer()
+      .catch(() => Promise.reject(new Error(UNREADABLE)));
     const why = answer?.why;
-    if (status === 503 && isWhole && ++wasted === MAX_WASTED) throw new Error(`The servers do not store it${why ? ` (${why})` : ''}. Try again later, or tell an operator.`);
+    if (status === 503 && isWhole && ++wasted === MAX_WASTED)
+      throw new Error(`The servers do not store it${why ? ` (${why})` : ''}. Try again later, or tell an operator.`);
     onwait?.(why ? `Trying again: ${why}` : 'Trying again…');
     await sleep(Math.min(250 * 2 ** tries, 5000));
     const isBreak = status !== 503 && state.online && state.connection === connection;
     breaks = isBreak ? breaks + 1 : 0;
-    if (breaks === MAX_BREAKS) throw new Error('The upload keeps breaking off. The connection may be too slow, or a proxy may limit the size of a file.');
+    if (breaks === MAX_BREAKS)
+      throw new Error(
+        'The upload keeps breaking off. The connection may be too slow, or a proxy may limit the size of a file.',
+      );
     // this one chats, but takes no file
     if (tries % 2 === 1 && state.online && state.connection === connection) await findServer(true, signal);
   }

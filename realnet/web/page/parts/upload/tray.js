@@ -28,8 +28,15 @@ onUploads(redrawTiles);
 
 /** @param {ReturnType<typeof uploadOf>} upload */
 function describe({ status: { phase, fraction = 0, why }, attached }) {
-  if (phase === 'sending') return fraction < 1 ? `${Math.floor(100 * fraction)}% of ${size(attached.size)}` : 'Storing…';
-  return { waiting: why ?? 'Waiting…', stored: size(attached.size), refused: 'Not uploaded', kept: size(attached.size), gone: 'No longer in this browser' }[phase];
+  if (phase === 'sending')
+    return fraction < 1 ? `${Math.floor(100 * fraction)}% of ${size(attached.size)}` : 'Storing…';
+  return {
+    waiting: why ?? 'Waiting…',
+    stored: size(attached.size),
+    refused: 'Not uploaded',
+    kept: size(attached.size),
+    gone: 'No longer in this browser',
+  }[phase];
 }
 
 /**
@@ -42,7 +49,10 @@ export function renderTile(attached, remove, canRemove = () => true) {
   const face = el('span.face', { ariaHidden: 'true' }, name.match(/\.([a-z\d]{1,4})$/i)?.[1] ?? icon(CLIP));
   const status = el('small');
   const progress = el('progress', { ariaLabel: `Upload of ${isolated(name)}` });
-  const remover = Object.assign(button(icon('M6 6l8 8M14 6l-8 8'), remove, '.remove'), { ariaLabel: `Remove ${isolated(name)}`, title: 'Remove' });
+  const remover = Object.assign(button(icon('M6 6l8 8M14 6l-8 8'), remove, '.remove'), {
+    ariaLabel: `Remove ${isolated(name)}`,
+    title: 'Remove',
+  });
   const tile = el('li.tile', face, el('span.label', el('bdi.name', name), status), progress, remover);
 
   function draw() {
@@ -75,11 +85,15 @@ const isTooLarge = (file) => state.hello.maxFile > 0 && file.size > state.hello.
 /** whyNot is what the page can tell without asking a server. @param {File} file */
 function whyNot(file) {
   if (file.size === 0) return explainUpload({ code: 'E_EMPTY' });
-  return isTooLarge(file) && `It has ${size(file.size)}. ${explainUpload({ code: 'E_TOO_LARGE', label: `max-file=${size(state.hello.maxFile)}` })}`;
+  return (
+    isTooLarge(file) &&
+    `It has ${size(file.size)}. ${explainUpload({ code: 'E_TOO_LARGE', label: `max-file=${size(state.hello.maxFile)}` })}`
+  );
 }
 
 /** @param {string[]} names */
-const inWords = (names) => listed([...names.slice(0, 3).map(isolated), ...names.length > 3 ? [`${names.length - 3} more`] : []]);
+const inWords = (names) =>
+  listed([...names.slice(0, 3).map(isolated), ...(names.length > 3 ? [`${names.length - 3} more`] : [])]);
 
 // A Tray belongs to one composer. The draft has its files, so they stay with their conversation, and all tabs show them.
 export class Tray {
@@ -107,7 +121,7 @@ export class Tray {
     this.#form.querySelector('.primary')?.before(this.#choose, this.#picker);
     this.#choose.onclick = () => this.#mayAdd() && this.#picker.click();
     this.#picker.onchange = () => {
-      this.add([...this.#picker.files ?? []]);
+      this.add([...(this.#picker.files ?? [])]);
       this.#picker.value = ''; // so that the same file can be chosen again
     };
     onUploads(() => this.#renderRemarks());
@@ -118,10 +132,15 @@ export class Tray {
     if (!isNewsOf(c, this.#conversation) || root !== this.#root) this.#turnedAway = [];
     [this.#conversation, this.#root, this.#draft] = [c, root, draft];
     this.#element.hidden = this.#choose.hidden = Boolean(draft.edit);
-    reconcile(this.#list, draft.files ?? [], (f) => f.id, (f) => {
-      uploadOf(f).start();
-      return renderTile(f, () => this.#remove(f));
-    });
+    reconcile(
+      this.#list,
+      draft.files ?? [],
+      (f) => f.id,
+      (f) => {
+        uploadOf(f).start();
+        return renderTile(f, () => this.#remove(f));
+      },
+    );
     this.#renderRemarks();
   }
 
@@ -149,15 +168,19 @@ export class Tray {
       state.hello.maxFile = session?.hello.maxFile ?? state.hello.maxFile;
     }
     const draft = loadDraft(c, root);
-    const all = [...draft.files ?? []];
+    const all = [...(draft.files ?? [])];
     /** @type {Map<string, string[]>} names, by the reason */
     const refused = new Map();
     for (const file of files) {
-      const why = folders.includes(file) ? FOLDER : whyNot(file) || (all.length >= MAX_FILES && `${TOO_MANY} Send the rest in another one.`);
-      if (why) refused.set(why, [...refused.get(why) ?? [], file.name]);
+      const why = folders.includes(file)
+        ? FOLDER
+        : whyNot(file) || (all.length >= MAX_FILES && `${TOO_MANY} Send the rest in another one.`);
+      if (why) refused.set(why, [...(refused.get(why) ?? []), file.name]);
       else all.push(attach(file));
     }
-    this.#turnedAway = [...refused].map(([why, names]) => `${inWords(names)} ${names.length > 1 ? 'are' : 'is'} not attached. ${why}`);
+    this.#turnedAway = [...refused].map(
+      ([why, names]) => `${inWords(names)} ${names.length > 1 ? 'are' : 'is'} not attached. ${why}`,
+    );
     this.#save(c, root, draft, all);
     if (all.length > (draft.files?.length ?? 0)) speak(`${count(all.length, 'file')} attached.`);
     this.#list.lastElementChild?.scrollIntoView({ block: 'nearest' });
@@ -168,8 +191,10 @@ export class Tray {
     if (this.#draft.edit) return false;
     const uploads = this.#uploads();
     const refused = uploads.filter((u) => u.status.phase === 'refused').map((u) => u.attached.name);
-    const why = refused.length > 0 ? `Not sent: ${inWords(refused)} could not be uploaded. Try again, or remove ${refused.length > 1 ? 'them' : 'it'}.`
-      : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`; // two drafts were joined
+    const why =
+      refused.length > 0
+        ? `Not sent: ${inWords(refused)} could not be uploaded. Try again, or remove ${refused.length > 1 ? 'them' : 'it'}.`
+        : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`; // two drafts were joined
     if (why) toast(why);
     else this.#turnedAway = [];
     return Boolean(why);
@@ -194,7 +219,12 @@ export class Tray {
   #remove({ id, name }) {
     const files = this.#draft.files ?? [];
     const place = files.findIndex((f) => f.id === id);
-    this.#save(this.#conversation, this.#root, this.#draft, files.filter((f) => f.id !== id));
+    this.#save(
+      this.#conversation,
+      this.#root,
+      this.#draft,
+      files.filter((f) => f.id !== id),
+    );
     forget(id);
     speak(`${isolated(name)} is removed.`);
     const next = (this.#list.children[place] ?? this.#list.lastElementChild)?.querySelector('button');
@@ -204,22 +234,47 @@ export class Tray {
 
   #renderRemarks() {
     const uploads = this.#uploads();
-    const named = (/** @type {(u: typeof uploads[0]) => boolean} */ is) => inWords(uploads.filter(is).map((u) => u.attached.name));
+    const named = (/** @type {(u: typeof uploads[0]) => boolean} */ is) =>
+      inWords(uploads.filter(is).map((u) => u.attached.name));
     const reasons = new Set(uploads.filter((u) => u.status.phase === 'refused').map((u) => u.status.why));
     const problems = [
-      ...this.#turnedAway.map((text) => ({ text, label: 'Dismiss', act: () => { this.#turnedAway = this.#turnedAway.filter((other) => other !== text); } })),
+      ...this.#turnedAway.map((text) => ({
+        text,
+        label: 'Dismiss',
+        act: () => {
+          this.#turnedAway = this.#turnedAway.filter((other) => other !== text);
+        },
+      })),
       ...[...reasons].map((why) => ({
-        text: `${named((u) => u.status.why === why)} could not be uploaded. ${why}`, label: 'Try again',
+        text: `${named((u) => u.status.why === why)} could not be uploaded. ${why}`,
+        label: 'Try again',
         act: () => this.#uploads().forEach((u) => u.status.why === why && u.start()),
       })),
     ];
-    reconcile(this.#problems, problems, ({ text }) => text, ({ text, label, act }) => el('div', el('p', text), button(label, () => {
-      act();
-      this.#renderRemarks();
-      this.#composer.offerFocus();
-    }, '.quiet')));
+    reconcile(
+      this.#problems,
+      problems,
+      ({ text }) => text,
+      ({ text, label, act }) =>
+        el(
+          'div',
+          el('p', text),
+          button(
+            label,
+            () => {
+              act();
+              this.#renderRemarks();
+              this.#composer.offerFocus();
+            },
+            '.quiet',
+          ),
+        ),
+    );
     const [located, unkept] = [named((u) => u.hadLocation), named((u) => u.isUnkept && u.status.phase !== 'stored')];
-    const notes = [located && `The location is removed from ${located}.`, unkept && `This browser cannot keep a copy of ${unkept}. Leave this page open during the upload.`];
+    const notes = [
+      located && `The location is removed from ${located}.`,
+      unkept && `This browser cannot keep a copy of ${unkept}. Leave this page open during the upload.`,
+    ];
     reconcile(this.#notes, notes.filter(Boolean), String, (text) => el('small', text));
   }
 }

@@ -23,7 +23,11 @@ let dragTimer = 0;
 let isOwnDrag = false; // of a picture in this page, which a browser also offers as a file
 
 function addTrays() {
-  for (const [composer, isShown] of /** @type {const} */ ([[panes.composer, state.open], [panes.thread?.composer, state.thread], [panes.threads?.composer, false]])) {
+  for (const [composer, isShown] of /** @type {const} */ ([
+    [panes.composer, state.open],
+    [panes.thread?.composer, state.thread],
+    [panes.threads?.composer, false],
+  ])) {
     if (!composer || composer.tray) continue;
     composer.tray = new Tray(composer);
     if (isShown) composer.load();
@@ -33,11 +37,14 @@ function addTrays() {
 /** paneAt is where a file goes that is given to target. @param {EventTarget | null} target */
 function paneAt(target) {
   const answering = panes.threads?.composer;
-  if (answering?.element.isConnected && answering.tray && !theDialog().open) return { tray: answering.tray, section: $('talk'), title: 'your reply' };
+  if (answering?.element.isConnected && answering.tray && !theDialog().open)
+    return { tray: answering.tray, section: $('talk'), title: 'your reply' };
   if (!state.open || $('app').hidden || theDialog().open) return null;
   const inThread = state.thread && ($('thread').contains(/** @type {Node} */ (target)) || !panes.timeline.isInSight());
   const tray = (inThread ? panes.thread?.composer : panes.composer)?.tray;
-  return tray && { tray, section: $(inThread ? 'thread' : 'talk'), title: inThread ? 'this thread' : titleOf(state.open) };
+  return (
+    tray && { tray, section: $(inThread ? 'thread' : 'talk'), title: inThread ? 'this thread' : titleOf(state.open) }
+  );
 }
 
 /** filesIn must be called during the event. @param {DataTransfer} data */
@@ -46,14 +53,21 @@ function filesIn(data) {
     const file = item.getAsFile();
     return file ? [{ file, isFolder: item.webkitGetAsEntry()?.isDirectory }] : [];
   });
-  return { files: items.map(({ file }) => file), folders: items.filter(({ isFolder }) => isFolder).map(({ file }) => file) };
+  return {
+    files: items.map(({ file }) => file),
+    folders: items.filter(({ isFolder }) => isFolder).map(({ file }) => file),
+  };
 }
 
 /** dated names a screenshot by the local time, as browsers call every one image.png. @param {File} file */
 function dated(file) {
   const [, extension] = file.name.match(/^image(\.\w+)$/) ?? [];
   const now = new Date(Date.now() - new Date().getTimezoneOffset() * 60000).toISOString();
-  return extension ? new File([file], `Pasted ${now.slice(0, 10)} ${now.slice(11, 19).replaceAll(':', '.')}${extension}`, { type: file.type }) : file;
+  return extension
+    ? new File([file], `Pasted ${now.slice(0, 10)} ${now.slice(11, 19).replaceAll(':', '.')}${extension}`, {
+        type: file.type,
+      })
+    : file;
 }
 
 /** @param {ClipboardEvent} event */
@@ -71,7 +85,10 @@ function pasted(event) {
 
 /** carriesFiles also keeps the browser from opening a dropped file in the place of the page. @param {DragEvent} event */
 function carriesFiles(event) {
-  const carries = !isOwnDrag && event.dataTransfer?.types.includes('Files') && !(event.target instanceof HTMLInputElement && event.target.type === 'file');
+  const carries =
+    !isOwnDrag &&
+    event.dataTransfer?.types.includes('Files') &&
+    !(event.target instanceof HTMLInputElement && event.target.type === 'file');
   if (carries) event.preventDefault();
   return carries;
 }
@@ -84,7 +101,8 @@ function dragged(event) {
   clearTimeout(dragTimer);
   dragTimer = setTimeout(() => dropZone.remove(), DRAG_MS);
   if (!pane) dropZone.remove();
-  else if (dropZone.parentNode !== pane.section) pane.section.append(fill(dropZone, el('p', pane.tray.whyClosed() || `Drop to attach to ${pane.title}`)));
+  else if (dropZone.parentNode !== pane.section)
+    pane.section.append(fill(dropZone, el('p', pane.tray.whyClosed() || `Drop to attach to ${pane.title}`)));
 }
 
 /** @param {DragEvent} event */
@@ -121,9 +139,14 @@ addEventListener('dragenter', dragged);
 addEventListener('dragover', dragged);
 addEventListener('drop', dropped);
 addEventListener('dragleave', ({ relatedTarget }) => relatedTarget || dropZone.remove());
-addEventListener('dragstart', () => { isOwnDrag = true; });
+addEventListener('dragstart', () => {
+  isOwnDrag = true;
+});
 // a node that is drawn anew gets no dragend
-for (const type of ['dragend', 'pointermove']) addEventListener(type, () => { isOwnDrag = false; });
+for (const type of ['dragend', 'pointermove'])
+  addEventListener(type, () => {
+    isOwnDrag = false;
+  });
 on('opened', addTrays);
 addTrays();
 resume();

@@ -11,28 +11,47 @@ const TOKENS = /<!--[^]*?(?:-->|$)|<(\/?)([a-z!?][^\s/>]*)((?:"[^"]*"?|[^">]+)*)
 const ENTITIES = { '&amp;': '&', '&lt;': '<', '&gt;': '>', '&quot;': '"', '&apos;': "'", '&nbsp;': ' ' };
 
 /** @param {string} text */
-const decode = (text) => text.replace(/&(?:#(\d{1,6}|x[\da-f]{1,5})|\w+);/gi, (all, code) => (code ? String.fromCodePoint(Number(`0${code}`)) : ENTITIES[all] ?? all));
+const decode = (text) =>
+  text.replace(/&(?:#(\d{1,6}|x[\da-f]{1,5})|\w+);/gi, (all, code) =>
+    code ? String.fromCodePoint(Number(`0${code}`)) : (ENTITIES[all] ?? all),
+  );
 
 /** @param {string} attributes @param {string} name */
-const attribute = (attributes, name) => decode(attributes.match(`\\s(?:${name}|${name.toUpperCase()})=(?:"([^"]*)|'([^']*)|(\\S*))`)?.slice(1).join('') ?? '');
+const attribute = (attributes, name) =>
+  decode(
+    attributes.match(`\\s(?:${name}|${name.toUpperCase()})=(?:"([^"]*)|'([^']*)|(\\S*))`)?.slice(1).join('') ?? '',
+  );
 
 /** labelled writes a link with a text. @param {string} text @param {string} url */
-export const labelled = (text, url) => `[${text.replaceAll('[', '(').replaceAll(']', ')')}](${url.replace(/[ ()<>"`]/g, (c) => `%${c.charCodeAt(0).toString(16)}`)})`;
+export const labelled = (text, url) =>
+  `[${text.replaceAll('[', '(').replaceAll(']', ')')}](${url.replace(/[ ()<>"`]/g, (c) => `%${c.charCodeAt(0).toString(16)}`)})`;
 
 /** @param {Context} outer @param {string} tag @param {string} attributes @returns {Context} */
 function enter(outer, tag, attributes) {
   const looks = `<${tag}>${attribute(attributes, 'style')}`;
-  const href = tag === 'a' ? attribute(attributes, 'href').trim().replace(/[^!-\uffff]/g, (c) => encodeURIComponent(c)) : outer.href;
-  const marks = Object.entries({ '*': /^<(b|strong)>(?!.*weight: ?normal)|^<span>.*font-weight: ?(bold|[6-9])/, _: /^<(i|em)>|font-style: ?italic/, '~': /^<(s|del|strike)>|line-through/ });
+  const href =
+    tag === 'a'
+      ? attribute(attributes, 'href')
+          .trim()
+          .replace(/[^!-\uffff]/g, (c) => encodeURIComponent(c))
+      : outer.href;
+  const marks = Object.entries({
+    '*': /^<(b|strong)>(?!.*weight: ?normal)|^<span>.*font-weight: ?(bold|[6-9])/,
+    _: /^<(i|em)>|font-style: ?italic/,
+    '~': /^<(s|del|strike)>|line-through/,
+  });
   return {
-    tag, href: /^(https?:\/\/|mailto:).{1,2000}$/i.test(href) ? href : '',
+    tag,
+    href: /^(https?:\/\/|mailto:).{1,2000}$/i.test(href) ? href : '',
     marks: marks.map(([mark, has]) => (outer.marks.includes(mark) || has.test(looks) ? mark : '')).join(''),
     code: outer.code || /^<(pre|code)>|monospace/.test(looks),
     spaces: outer.spaces || /^<pre>|white-space: ?pre/.test(looks),
     skip: outer.skip || /^<(style|script|title|xml)>|display: ?none/.test(looks),
     cell: outer.cell || /^t[dh]$/.test(tag),
     quote: outer.quote || tag === 'blockquote',
-    list: /^[ou]l$/.test(tag) ? { depth: (outer.list?.depth ?? -1) + 1, next: tag === 'ol' ? Number(attribute(attributes, 'start')) || 1 : NaN } : outer.list,
+    list: /^[ou]l$/.test(tag)
+      ? { depth: (outer.list?.depth ?? -1) + 1, next: tag === 'ol' ? Number(attribute(attributes, 'start')) || 1 : NaN }
+      : outer.list,
   };
 }
 
@@ -65,7 +84,8 @@ function runsOf(html, hasTable) {
     // an emoji
     if (tag === 'img') write(attribute(attributes, 'alt').match(/^(:[\w+-]+:|[^ -~]+)$/)?.[0] ?? '', context);
     if (tag === 'br' && context.code) write('\n', { ...context, spaces: true });
-    else if (tag === 'div' && open.some((o) => o.tag === 'pre')) write(runs.at(-1)?.text.endsWith('\n') ? '' : '\n', context);
+    else if (tag === 'div' && open.some((o) => o.tag === 'pre'))
+      write(runs.at(-1)?.text.endsWith('\n') ? '' : '\n', context);
     else if (tag === 'br' || tag === 'table') gap += '\n';
     else if (/^(p|div|li|[ou]l|h\d|tr|td|d[dt]|pre|blockquote)$/.test(tag)) gap ||= '\n';
     if (closes && /^(li|h[1-6])$/.test(tag)) marker = ''; // an empty one must not mark the next text
@@ -79,7 +99,8 @@ function runsOf(html, hasTable) {
     }
     const depth = closes ? open.findLastIndex((o) => o.tag === tag) : 0;
     if (depth > 0) open.length = depth;
-    if (!closes && open.length < MAX_DEPTH && !/^(br|img|meta|link|hr|col|input|wbr|\W.*)$/.test(tag)) open.push(enter(context, tag, attributes));
+    if (!closes && open.length < MAX_DEPTH && !/^(br|img|meta|link|hr|col|input|wbr|\W.*)$/.test(tag))
+      open.push(enter(context, tag, attributes));
   }
   return runs;
 }
@@ -90,9 +111,19 @@ function withMarks({ text, marks = '', href, code }, i, runs) {
   if (!words || (!marks && !href && !code)) return text;
   if (code && words.includes('\n')) return `\`\`\`\n${text.trimEnd()}\n\`\`\``;
   const [before, after] = [text.slice(0, text.length - text.trimStart().length), text.slice(text.trimEnd().length)];
-  const isLink = href && ![words, `${words}/`, `mailto:${words}`].includes(href) && !(/^[@#]/.test(words) && href.includes('/#/to/'));
-  const inner = isLink ? labelled(words.replaceAll('\n', ' '), href) : code && !words.includes('`') ? `\`${words}\`` : words;
-  const fits = !inner.includes('\n') && /^[\s(["']?$/.test((before || runs[i - 1]?.text || '').slice(-1)) && /^($|[\s).,;:!?"'-])/.test(after || runs[i + 1]?.text || '');
+  const isLink =
+    href &&
+    ![words, `${words}/`, `mailto:${words}`].includes(href) &&
+    !(/^[@#]/.test(words) && href.includes('/#/to/'));
+  const inner = isLink
+    ? labelled(words.replaceAll('\n', ' '), href)
+    : code && !words.includes('`')
+      ? `\`${words}\``
+      : words;
+  const fits =
+    !inner.includes('\n') &&
+    /^[\s(["']?$/.test((before || runs[i - 1]?.text || '').slice(-1)) &&
+    /^($|[\s).,;:!?"'-])/.test(after || runs[i + 1]?.text || '');
   return before + (fits ? marks + inner + [...marks].reverse().join('') : inner) + after;
 }
 
@@ -111,13 +142,23 @@ export function pastedText(plain, html) {
   const runs = runsOf(html, hasTable);
   const written = runs.filter((run) => run.marks !== undefined && run.text.trim());
   if (written.length === 0 || (lines.length === 1 && written.length === 1 && !written[0].href)) return plain;
-  if (written.every((run) => run.code && !run.href)) return lines.length > 1 && !plain.includes('```') ? `\`\`\`\n${plain.trimEnd()}\n\`\`\`` : plain;
-  if (runs.every((run) => (run.marks === undefined ? !run.text.trim() : !run.marks && !run.href && !run.code))) return plain;
+  if (written.every((run) => run.code && !run.href))
+    return lines.length > 1 && !plain.includes('```') ? `\`\`\`\n${plain.trimEnd()}\n\`\`\`` : plain;
+  if (runs.every((run) => (run.marks === undefined ? !run.text.trim() : !run.marks && !run.href && !run.code)))
+    return plain;
   const text = runs.map(withMarks).join('').replace(/^· +/gm, '- ').trim();
   const hasEntities = /&\w+;/.test(text) && !/&\w+;/.test(plain);
   // Words that only html has were hidden from the user. The name of an emoji stands for a picture.
-  const hasHidden = !hasLettersOf(plain, written.map((run) => run.text).join(' ').replace(/:[\w+-]+:/g, ''));
+  const hasHidden = !hasLettersOf(
+    plain,
+    written
+      .map((run) => run.text)
+      .join(' ')
+      .replace(/:[\w+-]+:/g, ''),
+  );
   // their neighbours would move to other columns
   const hasMergedCells = hasTable && /\s(col|row)span=["']?([2-9]|1\d)/i.test(html);
-  return hasLettersOf(text, plain) && !hasEntities && !hasHidden && !hasMergedCells ? text : [plain, ...new Set(written.flatMap((run) => run.href || []))].join('\n');
+  return hasLettersOf(text, plain) && !hasEntities && !hasHidden && !hasMergedCells
+    ? text
+    : [plain, ...new Set(written.flatMap((run) => run.href || []))].join('\n');
 }

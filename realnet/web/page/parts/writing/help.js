@@ -39,8 +39,19 @@ const KEYS = [
 /** @param {string} keys */
 const renderKeys = (keys = '') => (isApple ? keys.replace('Ctrl', '⌘').replace('Alt', '⌥') : keys);
 
-export const showHelp = () => dialog('Formatting and keys',
-  el('h3', 'Formatting'),
-  el('dl.help', FORMATTING.map(([what, typed, keys]) => el('div', el('dt', what), el('dd', el('code', typed), el('kbd', renderKeys(keys)))))),
-  el('h3', 'Keys'),
-  el('dl.help.keys', KEYS.map(([what, keys]) => el('div', el('dt', what), el('dd', el('small', renderKeys(keys)))))));
+export const showHelp = () =>
+  dialog(
+    'Formatting and keys',
+    el('h3', 'Formatting'),
+    el(
+      'dl.help',
+      FORMATTING.map(([what, typed, keys]) =>
+        el('div', el('dt', what), el('dd', el('code', typed), el('kbd', renderKeys(keys)))),
+      ),
+    ),
+    el('h3', 'Keys'),
+    el(
+      'dl.help.keys',
+      KEYS.map(([what, keys]) => el('div', el('dt', what), el('dd', el('small', renderKeys(keys))))),
+    ),
+  );

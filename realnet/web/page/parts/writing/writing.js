@@ -38,8 +38,11 @@ function toggleStyle(input, mark) {
   if (value[start - 1] === mark && value[end] === mark) [start, end] = [start - 1, end + 1];
   const text = value.slice(start, end);
   const isOn = text.length > 1 && text.endsWith(mark) && text.replace(/^([->]|\d+\.) /, '')[0] === mark;
-  const toggled = text.replace(/^( *(?:[->] |\d+\. )?)(.*\S)/gm, (_, marker, words) => marker
-    + (!isOn ? mark + words + mark : words[0] === mark && words.endsWith(mark) ? words.slice(1, -1) : words));
+  const toggled = text.replace(
+    /^( *(?:[->] |\d+\. )?)(.*\S)/gm,
+    (_, marker, words) =>
+      marker + (!isOn ? mark + words + mark : words[0] === mark && words.endsWith(mark) ? words.slice(1, -1) : words),
+  );
   replace(input, start, end, text ? toggled : mark + mark, Number(!isOn && !text.includes('\n')));
 }
 
@@ -52,9 +55,15 @@ function codeBlock(input) {
 /** @param {HTMLTextAreaElement} input @param {string} marker */
 function toggleLines(input, marker) {
   const { value, selectionStart, selectionEnd } = input;
-  const [start, end] = [value.slice(0, selectionStart).lastIndexOf('\n') + 1, `${value}\n`.indexOf('\n', Math.max(selectionStart, selectionEnd - 1))];
+  const [start, end] = [
+    value.slice(0, selectionStart).lastIndexOf('\n') + 1,
+    `${value}\n`.indexOf('\n', Math.max(selectionStart, selectionEnd - 1)),
+  ];
   const isOn = value.startsWith(marker, start);
-  const lines = value.slice(start, end).split('\n').map((line, i) => line.replace(/^(([->]|\d+\.) )?/, isOn ? '' : marker.replace('1', `${i + 1}`)));
+  const lines = value
+    .slice(start, end)
+    .split('\n')
+    .map((line, i) => line.replace(/^(([->]|\d+\.) )?/, isOn ? '' : marker.replace('1', `${i + 1}`)));
   typeInto(input, lines.join('\n'), start, end);
   if (lines.length > 1) input.selectionStart = start;
 }
@@ -71,7 +80,10 @@ addEventListener('keydown', (event) => {
   if (!(isApple ? event.metaKey : event.ctrlKey) || event.isComposing || $('app').hidden || theDialog().open) return;
   const input = fieldOf(event);
   if (altKey && !isApple && !/^c$/i.test(key)) return; // Windows reports AltGr as Ctrl+Alt
-  const name = (altKey ? 'Alt+' : '') + (shiftKey ? 'Shift+' : '') + (/^[ -~]$/.test(key) && !code.startsWith('Digit') ? key.toUpperCase() : code.replace(/Key|Digit/, ''));
+  const name =
+    (altKey ? 'Alt+' : '') +
+    (shiftKey ? 'Shift+' : '') +
+    (/^[ -~]$/.test(key) && !code.startsWith('Digit') ? key.toUpperCase() : code.replace(/Key|Digit/, ''));
   const mark = { B: '*', I: '_', 'Shift+X': '~', E: '`', 'Shift+C': '`' }[name];
   const marker = { 'Shift+7': '1. ', 'Shift+8': '- ', 'Shift+9': '> ' }[name];
   if (key === '/') showHelp();
@@ -93,8 +105,10 @@ addEventListener('paste', (event) => {
   const isAddress = /^https?:\/\/\S+$/.test(plain);
   if (data.types.includes('Files') && (isAddress || !html)) return;
   // Office programs have line breaks and bullets of their own.
-  const text = isAddress && selected.trim() && !/\n|:\/\//.test(selected) ? labelled(selected, plain)
-    : pastedText(plain.replace(/[\v\u2028\u2029]/g, '\n').replace(/^[•·\uf0b7]\t/gm, '- '), html);
+  const text =
+    isAddress && selected.trim() && !/\n|:\/\//.test(selected)
+      ? labelled(selected, plain)
+      : pastedText(plain.replace(/[\v\u2028\u2029]/g, '\n').replace(/^[•·\uf0b7]\t/gm, '- '), html);
   if (text === plain) return;
   event.preventDefault();
   const needsLine = /^([|>-]|#+|\d+\.) /.test(text) && (input.value[input.selectionStart - 1] ?? '\n') !== '\n';
