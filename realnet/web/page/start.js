@@ -1,13 +1,19 @@
 // Watches the page load. Whatever fails, it says what in #loading, and tries again.
 //
-// files.go writes this script into index.html, so it cannot fail to arrive by itself. It keeps to ES2017, so old browsers can run it.
+// files.go writes this script into index.html, so it cannot fail to arrive by itself.
+// It keeps to ES2017, so old browsers can run it.
 
 /** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
-/** @typedef {{version: string, files: PageFile[], response: Response}} Page version is empty for 0.2, and for what is not Parley */
 /**
- * @typedef {object} Early what a browser that is signed in asks of the page's own address, while the scripts load. Who uses a field deletes it
+ * @typedef {{version: string, files: PageFile[], response: Response}} Page
+ *   version is empty for 0.2, and for what is not Parley
+ */
+/**
+ * @typedef {object} Early what a browser that is signed in asks of the page's own address, while the scripts load.
+ *   Who uses a field deletes it
  * @property {WebSocket} [socket] nothing is sent on it
- * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session] answer is null after a failure
+ * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session]
+ *   answer is null after a failure
  */
 
 /* exported Start */
@@ -98,8 +104,10 @@ var Start = (() => {
   }
 
   /**
-   * get returns when the body has arrived. Its time limit ends then, or it would destroy a response that waits to be kept.
-   * @param {string} url @param {RequestInit} options
+   * get returns when the body has arrived.
+   * Its time limit ends then, or it would destroy a response that waits to be kept.
+   * @param {string} url
+   * @param {RequestInit} options
    */
   async function get(url, options, withinMs = DOWNLOAD_MS) {
     const stop = new AbortController();
@@ -131,9 +139,11 @@ var Start = (() => {
   }
 
   /**
-   * download gets a file whole. It asks several times, as a proxy may choose servers of other versions. While the page starts, retry asks
-   * again later. A running page has no such loop, so it asks more often here, if answers come quickly.
-   * @param {PageFile} file @param {boolean} [fresh] do not trust the browser's cache
+   * download gets a file whole. It asks several times, as a proxy may choose servers of other versions. While the page
+   * starts, retry asks again later. A running page has no such loop, so it asks more often here, if answers come
+   * quickly.
+   * @param {PageFile} file
+   * @param {boolean} [fresh] do not trust the browser's cache
    */
   async function download({ url, integrity }, fresh) {
     const until = phase === 'running' ? performance.now() + DOWNLOAD_MS : 0;
@@ -222,7 +232,10 @@ var Start = (() => {
     tryAgain((await storage) || why);
   }
 
-  /** @param {EventTarget | null} node @returns {string} the path of the file that node loads, if it is one of the page's */
+  /**
+   * @param {EventTarget | null} node
+   * @returns {string} the path of the file that node loads, if it is one of the page's
+   */
   const fileOf = (node) =>
     (node instanceof Element &&
       node.hasAttribute('integrity') &&

@@ -1,8 +1,10 @@
-// The service worker. It opens the page from the files that chat/update.js has kept, so a reload needs no server. It also shows what the
-// cluster sends by Web Push, and leads from a notification to its message.
+// The service worker. It opens the page from the files that chat/update.js has kept, so a reload needs no server.
+// It also shows what the cluster sends by Web Push, and leads from a notification to its message.
 //
-// A browser may run this worker with the files of any other version. So it knows no version, and the cache keeps its form:
-// index.html is under /, and every other file under its path. The data of notifications and the messages to tabs only gain fields.
+// A browser may run this worker with the files of any other version.
+// So it knows no version, and the cache keeps its form:
+// index.html is under /, and every other file under its path.
+// The data of notifications and the messages to tabs only gain fields.
 
 /**
  * @typedef {object} About the data of a notification. The page's own notifications have it too.
@@ -21,7 +23,8 @@ const TAB_MS = 4000; // for a tab to answer. It may have been frozen.
 const MAX_TAGS = 200;
 
 /**
- * keyOf says where the answer to a request would be kept. Nothing for /api, and for fetch(), which is how the page asks the server.
+ * keyOf says where the answer to a request would be kept.
+ * Nothing for /api, and for fetch(), which is how the page asks the server.
  * @param {Request} request
  */
 function keyOf({ url, method, mode, destination }) {
@@ -50,7 +53,8 @@ const optional = (work, ms = WAIT_MS) =>
   });
 
 /**
- * picture gives an icon as a data: URL. Given a path, a browser would hold the notification back while the server is silent.
+ * picture gives an icon as a data: URL.
+ * Given a path, a browser would hold the notification back while the server is silent.
  * @param {string} name
  */
 const picture = (name) =>
@@ -77,8 +81,10 @@ async function show({ title, body, tag, data }, alerts) {
 }
 
 /**
- * read takes a payload in the declarative format. One that it cannot read is shown too: browsers end a subscription that shows nothing.
- * @param {PushMessageData | null} payload @returns {Notice & {count?: number}}
+ * read takes a payload in the declarative format.
+ * One that it cannot read is shown too: browsers end a subscription that shows nothing.
+ * @param {PushMessageData | null} payload
+ * @returns {Notice & {count?: number}}
  */
 function read(payload) {
   try {
@@ -101,8 +107,10 @@ function read(payload) {
 }
 
 /**
- * isNews says whether a message is later than all that were shown under its tag, and notes it. The user may have dismissed those.
- * A later date or a higher number is enough: a restored cluster uses numbers again, and a new leader's clock may be behind.
+ * isNews says whether a message is later than all that were shown under its tag, and notes it.
+ * The user may have dismissed those.
+ * A later date or a higher number is enough: a restored cluster uses numbers again, and a new leader's
+ * clock may be behind.
  * @param {Notice} notice
  */
 async function isNews({ tag, data: { account, time, seq = 0 } }) {
@@ -120,7 +128,10 @@ async function isNews({ tag, data: { account, time, seq = 0 } }) {
   return true;
 }
 
-/** onPush answers a repeat by showing, without a sound, the latest that there is. @param {PushMessageData | null} payload */
+/**
+ * onPush answers a repeat by showing, without a sound, the latest that there is.
+ * @param {PushMessageData | null} payload
+ */
 async function onPush(payload) {
   const notice = read(payload);
   const [news = true, shown = []] = await Promise.all([
@@ -141,7 +152,10 @@ async function tabs() {
   return all.filter(({ url }) => PAGE_PATHS.includes(new URL(url).pathname));
 }
 
-/** onTap takes only the fragment of a link, so it never leaves this origin. chat/installed.js checks the account. @param {About} about */
+/**
+ * onTap takes only the fragment of a link, so it never leaves this origin. chat/installed.js checks the account.
+ * @param {About} about
+ */
 async function onTap({ account, link }) {
   const hash = typeof link === 'string' && link.startsWith('#/') ? link : '';
   const url = `${location.origin}/${hash && account ? `?account=${Number(account)}` : ''}${hash}`;
@@ -166,7 +180,8 @@ async function onTap({ account, link }) {
 }
 
 /**
- * onSubscriptionChange cannot tell the cluster, as only the page's outbox numbers commands. So it asks a tab to, or else the user.
+ * onSubscriptionChange cannot tell the cluster, as only the page's outbox numbers commands.
+ * So it asks a tab to, or else the user.
  * @param {{oldSubscription?: PushSubscription | null, newSubscription?: PushSubscription | null}} change
  */
 async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
@@ -187,10 +202,11 @@ async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
 /** @type {Promise<unknown>} pushes are shown one after another, in the order of their arrival */
 let showing = Promise.resolve();
 
-// A new worker waits until the last tab has closed. Do not call skipWaiting: if a request meets that change, Chromium puts it off
-// until the next load, which then hangs or loses requests.
+// A new worker waits until the last tab has closed. Do not call skipWaiting: if a request meets that change, Chromium
+// puts it off until the next load, which then hangs or loses requests.
 
-// The tab of the first visit needs the kept files too: it loads some on demand, and the browser's HTTP cache may have dropped them.
+// The tab of the first visit needs the kept files too: it loads some on demand, and the browser's HTTP
+// cache may have dropped them.
 worker.addEventListener('activate', (event) => event.waitUntil(worker.clients.claim()));
 
 worker.addEventListener('fetch', (event) => {

@@ -12,7 +12,8 @@ export const allowSeveralDevices = async () => (await directory()).allowSeveralD
 
 let reminded = false;
 
-// remind loads parts/signin/reminders.js only for an account that may need one. After a failure, the next connection tries again.
+// remind loads parts/signin/reminders.js only for an account that may need one.
+// After a failure, the next connection tries again.
 export function remind() {
   const { mustEnrol, mustLink, linked } = state.me;
   reminded ||= Boolean(

@@ -1,5 +1,5 @@
-// What is attached to messages: reactions, the pin, and the thread. Answers and live pushes bring it in any order, so the page keeps the
-// newest of each message here. The user's own changes show at once, and go through the outbox.
+// What is attached to messages: reactions, the pin, and the thread. Answers and live pushes bring it in any order, so
+// the page keeps the newest of each message here. The user's own changes show at once, and go through the outbox.
 
 import { on, state, store, stored } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
@@ -7,7 +7,10 @@ import { aboutMessage, run } from '../net/sender.js';
 /** @typedef {Received.Activity} Activity */
 /** @typedef {{conversation: number, seq: number, activity?: Activity}} Subject a message, or a pushed change */
 /** @typedef {{conversation: number, seq: number, index: number}} Target a message, and its position in the log */
-/** @typedef {{conversation: number, seq: number, emoji?: string, remove: boolean, index: number}} Wish a reaction, or else a pin. index: where it was applied */
+/**
+ * @typedef {{conversation: number, seq: number, emoji?: string, remove: boolean, index: number}} Wish
+ *   a reaction, or else a pin. index: where it was applied
+ */
 
 const KEPT = 5000; // messages; far more than the page shows at once
 const USUAL = '👍 ✅ 👀 🎉 ❤️ 😂 🙌 🙏';
@@ -35,7 +38,10 @@ let queued = [];
 /** @type {((conversation: number, seq: number) => unknown)[]} */
 const listeners = [];
 
-/** onActivity adds a listener for messages of which activityOf may give something new. @param {typeof listeners[0]} listener */
+/**
+ * onActivity adds a listener for messages of which activityOf may give something new.
+ * @param {typeof listeners[0]} listener
+ */
 export const onActivity = (listener) => listeners.push(listener);
 
 /** tell calls the listeners of onActivity. @param {Subject} m */
@@ -48,8 +54,11 @@ const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;
 export const emojiKey = (emoji) => emoji.replaceAll('\ufe0f', '');
 
 /**
- * takeActivity keeps what a server has said of a message, unless the page knows something newer. It gives the newer one.
- * @param {Subject} m @param {boolean} [isFresh] m has just come from a server. The erasure of an account takes reactions away, and leaves changed as it is
+ * takeActivity keeps what a server has said of a message, unless the page knows something newer.
+ * It gives the newer one.
+ * @param {Subject} m
+ * @param {boolean} [isFresh] m has just come from a server.
+ *   The erasure of an account takes reactions away, and leaves changed as it is
  */
 export function takeActivity(m, isFresh) {
   const key = `${m.conversation}/${m.seq}`;
@@ -69,7 +78,10 @@ export function takeActivity(m, isFresh) {
   return activity;
 }
 
-/** activityOf gives what is shown of a message: the newest activity, with the user's changes that are on their way. @param {Subject} m */
+/**
+ * activityOf gives what is shown of a message: the newest activity, with the user's changes that are on their way.
+ * @param {Subject} m
+ */
 export function activityOf(m) {
   const activity = takeActivity(m);
   return [...queued, ...wishes]
@@ -77,7 +89,12 @@ export function activityOf(m) {
     .reduce(granted, activity);
 }
 
-/** granted changes nothing if the activity has the wish already. @param {Activity} a @param {Wish} wish @returns {Activity} */
+/**
+ * granted changes nothing if the activity has the wish already.
+ * @param {Activity} a
+ * @param {Wish} wish
+ * @returns {Activity}
+ */
 function granted(a, { emoji, remove }) {
   const me = state.me.name;
   if (!emoji) return { ...a, pinnedBy: remove ? '' : a.pinnedBy || me };
@@ -109,7 +126,11 @@ async function change(m, command, remove, emoji) {
   }
 }
 
-/** isCustom is true of an imported reaction that has only a name, such as :partyparrot:. One can join it, but not give it anew. @param {string} emoji */
+/**
+ * isCustom is true of an imported reaction that has only a name, such as :partyparrot:.
+ * One can join it, but not give it anew.
+ * @param {string} emoji
+ */
 export const isCustom = (emoji) => emoji[0] === ':';
 
 /** asPicture keeps a symbol from being drawn as a letter: some keyboards send a heart so. @param {string} emoji */

@@ -6,8 +6,25 @@ import { withViews } from './on_demand.js';
 import { labelOf } from './people.js';
 import { renderPlain } from './text.js';
 
-/** @typedef {{body: string, author?: number, files?: Received.File[], removedBy?: string, authorErased?: boolean}} Text a message. Servers of version 0.2 send no files */
-/** @typedef {{conversation: number, seq: number, author: number, name: string, date: number, files: Received.File[]}} Shared a message with files. name: of its author */
+/**
+ * @typedef {{
+ *   body: string,
+ *   author?: number,
+ *   files?: Received.File[],
+ *   removedBy?: string,
+ *   authorErased?: boolean,
+ * }} Text a message. Servers of version 0.2 send no files
+ */
+/**
+ * @typedef {{
+ *   conversation: number,
+ *   seq: number,
+ *   author: number,
+ *   name: string,
+ *   date: number,
+ *   files: Received.File[],
+ * }} Shared a message with files. name: of its author
+ */
 
 export const CLIP = 'm16 9-6 6a4 4 0 0 1-6-6l6-6a2.7 2.7 0 0 1 4 4l-6 6a1.4 1.4 0 0 1-2-2l5-5';
 
@@ -17,13 +34,20 @@ export const filesOf = (m) => (m.body && m.files) || [];
 /** @param {Text} m */
 const namesOf = (m) => filesOf(m).map((f) => f.name);
 
-/** withFiles is the body of a message with files, as chat.WithFiles writes it. @param {string} text @param {string[]} names */
+/**
+ * withFiles is the body of a message with files, as chat.WithFiles writes it.
+ * @param {string} text
+ * @param {string[]} names
+ */
 export const withFiles = (text, names) =>
   [text, ...names.map((name) => `[file: ${name.replaceAll('@', '＠').replaceAll('`', "'")}]`)]
     .filter(Boolean)
     .join('\n');
 
-/** textOf is a body without the lines that name its files. An older client may have edited them away. @param {Text} m */
+/**
+ * textOf is a body without the lines that name its files. An older client may have edited them away.
+ * @param {Text} m
+ */
 export function textOf(m) {
   const lines = withFiles('', namesOf(m));
   return lines && `\n${m.body}`.endsWith(`\n${lines}`) ? m.body.slice(0, -lines.length - 1) : m.body;

@@ -1,9 +1,13 @@
-// What only the page draws: headings, tables and mail addresses. It regroups the spans of markup.js, so it cannot change who is mentioned.
+// What only the page draws: headings, tables and mail addresses.
+// It regroups the spans of markup.js, so it cannot change who is mentioned.
 
 /** @import { Line, Span } from './markup.js' */
 import { parse } from './markup.js';
 
-/** @typedef {Line & {cells?: Span[][], aligns?: string[]}} Block a line. Further kinds are heading and row. A table's first row has aligns */
+/**
+ * @typedef {Line & {cells?: Span[][], aligns?: string[]}} Block
+ *   a line. Further kinds are heading and row. A table's first row has aligns
+ */
 
 const HEADING = /^(#{1,6}) +(?! |of )/; // "# of users" is a number
 // Its parts have bounds, so the time is linear. It leaves out git@host.example:path and icon@2x.png.
@@ -43,7 +47,11 @@ function cellsOf(line) {
   return cells.filter((cell, i) => cells.length > 1 && !((i === 0 || i === cells.length - 1) && isBlank(cell)));
 }
 
-/** alignsOf reads the line under a table's first row, such as "--- | --:". That line is not drawn, so it may have no link. @param {Line} [line] */
+/**
+ * alignsOf reads the line under a table's first row, such as "--- | --:".
+ * That line is not drawn, so it may have no link.
+ * @param {Line} [line]
+ */
 function alignsOf(line) {
   const rules = cellsOf(line).map((cell) =>
     cell
@@ -56,7 +64,10 @@ function alignsOf(line) {
     : [];
 }
 
-/** blocksOf neither cuts nor pads a row: one would hide text, and the other take quadratic time. @param {string} text */
+/**
+ * blocksOf neither cuts nor pads a row: one would hide text, and the other take quadratic time.
+ * @param {string} text
+ */
 export function blocksOf(text) {
   const lines = parse(text).map((line) => ({ ...line, spans: withMail(line.spans) }));
   /** @type {Block[]} */

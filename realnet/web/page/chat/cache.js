@@ -1,4 +1,5 @@
-// The messages that were shown in conversations and threads which the user has left. They open at once, and also without a connection.
+// The messages that were shown in conversations and threads which the user has left.
+// They open at once, and also without a connection.
 
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Span } from './span.js' */
@@ -10,7 +11,10 @@ const SCREEN = 30; // messages that an entry keeps when space is short
 const MAX_CHARACTERS = 8_000_000;
 const OVERHEAD = 200; // what a message counts beside its text
 
-/** @typedef {{id: number, first: number, root: number, span: Span, seq: number}} Entry id, first: of the conversation; seq: where the user was reading */
+/**
+ * @typedef {{id: number, first: number, root: number, span: Span, seq: number}} Entry
+ *   id, first: of the conversation; seq: where the user was reading
+ */
 
 /** @type {Map<string, Entry>} the one that was left longest ago first */
 const entries = new Map();
@@ -18,7 +22,12 @@ const entries = new Map();
 /** @param {Entry} entry */
 const sizeOf = (entry) => entry.span.messages.reduce((sum, m) => sum + m.body.length + OVERHEAD, 0);
 
-/** @param {Conversation} c @param {number} root of a thread, or 0 @param {Span} span @param {number} seq where the user was reading */
+/**
+ * @param {Conversation} c
+ * @param {number} root of a thread, or 0
+ * @param {Span} span
+ * @param {number} seq where the user was reading
+ */
 export function cache({ id, first }, root, span, seq) {
   if (span.messages.length === 0) return;
   entries.delete(`${id}/${root}`);
@@ -55,7 +64,12 @@ function trim() {
   }
 }
 
-/** withPushed adds the next message, or takes the edit of one that is there. @param {Entry} entry @param {Message} m @returns {Span} */
+/**
+ * withPushed adds the next message, or takes the edit of one that is there.
+ * @param {Entry} entry
+ * @param {Message} m
+ * @returns {Span}
+ */
 function withPushed({ span, root }, m) {
   if (m.seq > span.to) return span.messages.length < WINDOW ? join(span, spanOf(root, m)) : span;
   const newer = (/** @type {Message} */ old) => (old.seq === m.seq && m.edited > old.edited ? m : old);

@@ -1,4 +1,5 @@
-// The account's choices that only the page needs. Servers keep them without reading them, and tell all devices of a change.
+// The account's choices that only the page needs.
+// Servers keep them without reading them, and tell all devices of a change.
 //
 //   star:ID        the conversation has a star
 //   closed:ID      the number of its last message when it was closed. A later one brings it back
@@ -48,7 +49,11 @@ function sweep() {
   return Promise.all(stale.map(([key]) => run({ setChoice: { key, value: '' } })));
 }
 
-/** choose shows a choice at once, also without a connection. An empty value deletes it. @param {string} key @param {string} value */
+/**
+ * choose shows a choice at once, also without a connection. An empty value deletes it.
+ * @param {string} key
+ * @param {string} value
+ */
 export async function choose(key, value) {
   if (!hasChoices()) {
     store(key, value);

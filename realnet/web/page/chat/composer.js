@@ -35,7 +35,13 @@ import { takeBack } from './row_actions.js';
 // the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
 const IME = 229;
 
-/** tool is a button with a sign in a circle. @param {string} label @param {string} lines @param {() => unknown} action @param {`.${string}`} style */
+/**
+ * tool is a button with a sign in a circle.
+ * @param {string} label
+ * @param {string} lines
+ * @param {() => unknown} action
+ * @param {`.${string}`} style
+ */
 const tool = (label, lines, action, style) =>
   Object.assign(button(icon(`M2.5 10a7.5 7.5 0 0 0 15 0a7.5 7.5 0 0 0-15 0${lines}`), action, style), {
     ariaLabel: label,
@@ -44,7 +50,8 @@ const tool = (label, lines, action, style) =>
 
 let composers = 0;
 
-// A Composer lives as long as the page. Its owner puts element into the document, and calls show for each conversation or thread.
+// A Composer lives as long as the page.
+// Its owner puts element into the document, and calls show for each conversation or thread.
 export class Composer {
   #hint = new MentionHint();
   #quote = el('div.context');
@@ -74,7 +81,9 @@ export class Composer {
     this.#form,
     this.#typing,
   );
-  /** @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it */
+  /**
+   * @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it
+   */
   tray;
 
   #timeline;
@@ -88,7 +97,10 @@ export class Composer {
   /** @type {import('../parts/find/find.js').Suggestions | null} */
   #suggestions = null;
 
-  /** @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'showLatest'>} timeline whose messages it replies to and edits */
+  /**
+   * @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'showLatest'>} timeline
+   *   whose messages it replies to and edits
+   */
   constructor(timeline) {
     if (++composers === 1)
       [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
@@ -129,7 +141,8 @@ export class Composer {
     this.offerFocus();
   }
 
-  // offerFocus takes the focus, unless that would bring up a keyboard which the user has not asked for. It says whether it did.
+  // offerFocus takes the focus, unless that would bring up a keyboard which the user has not asked for.
+  // It says whether it did.
   offerFocus() {
     if (!isTouchScreen()) this.focus();
     return document.activeElement === this.#input;
@@ -184,7 +197,8 @@ export class Composer {
     this.#loadSuggestions().catch(() => {}); // the next key tries again
   }
 
-  // render holds the composer's height while it measures the field. Otherwise the list above would grow for a moment, and lose its end.
+  // render holds the composer's height while it measures the field.
+  // Otherwise the list above would grow for a moment, and lose its end.
   #render() {
     if (!this.#conversation.name) return this.#renderTarget(); // a closed thread keeps no quote
     const input = this.#input;
@@ -271,7 +285,8 @@ export class Composer {
     this.#set(draft);
   }
 
-  // refreshTarget asks a server for the messages that the draft names. Without an answer they stay, and submit asks again.
+  // refreshTarget asks a server for the messages that the draft names.
+  // Without an answer they stay, and submit asks again.
   async #refreshTarget() {
     const shown = this.#shown;
     const c = this.#conversation;

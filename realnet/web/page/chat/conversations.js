@@ -10,7 +10,10 @@ import { askAbout, hasAccount, labelOf, personOf } from './people.js';
 import { day } from './text.js';
 import { markOf } from './unread.js';
 
-/** @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation index: when the summary was true; gone: the account may not see it; deleted: nobody can */
+/**
+ * @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation
+ *   index: when the summary was true; gone: the account may not see it; deleted: nobody can
+ */
 /** @typedef {Received.Message & {name: string, day: string}} Message */
 /** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
 
@@ -52,9 +55,11 @@ export const NO_CONVERSATION = {
 };
 
 /**
- * isNewsOf says whether c is a later summary of shown. A conversation with a person or a group gets its id with the first message.
+ * isNewsOf says whether c is a later summary of shown.
+ * A conversation with a person or a group gets its id with the first message.
  * A closed group may have the name of a new one.
- * @param {Conversation} c @param {Conversation} shown
+ * @param {Conversation} c
+ * @param {Conversation} shown
  */
 export const isNewsOf = (c, shown) =>
   shown.id
@@ -69,7 +74,10 @@ export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived
 /** @param {number} id @param {number} [seq] */
 export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
-/** unreadIn is the servers' count for the conversation itself. What the user is shown is in waiting.js. @param {Received.Summary} c */
+/**
+ * unreadIn is the servers' count for the conversation itself. What the user is shown is in waiting.js.
+ * @param {Received.Summary} c
+ */
 export const unreadIn = (c) => markOf(c).unread;
 
 /** keptFor is "90 days". Only programs set parts of a day. @param {number} seconds */
@@ -79,7 +87,10 @@ export const joined = () => [...summaries.values()].filter((c) => c.member);
 
 /**
  * messageOf gives a message its author's name. One that was taken back has no body.
- * @param {Received.Message} m @param {Received.Push | Received.Thread} from @param {string} nameInRoom @returns {Message}
+ * @param {Received.Message} m
+ * @param {Received.Push | Received.Thread} from
+ * @param {string} nameInRoom
+ * @returns {Message}
  */
 function messageOf(m, from, nameInRoom) {
   const direct = m.author === from.memberA ? from.nameA : from.nameB;
@@ -98,8 +109,10 @@ export const pushedMessage = (push) => push.message && messageOf(push.message, p
 export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
 /**
- * The summary of a conversation that is gone has only the id. Below feature level 8, the sign for added could not be ended.
- * @param {Received.Summary} summary @param {number} index
+ * The summary of a conversation that is gone has only the id.
+ * Below feature level 8, the sign for added could not be ended.
+ * @param {Received.Summary} summary
+ * @param {number} index
  */
 function take(summary, index) {
   const known = summaries.get(summary.id);
@@ -186,7 +199,8 @@ async function findGroup(list) {
 }
 
 /**
- * findPerson gives the conversation with an account or with several ("ada,bob"), even if nothing was said in it yet. It also finds "#room".
+ * findPerson gives the conversation with an account or with several ("ada,bob"), even if nothing was said in it yet.
+ * It also finds "#room".
  * @param {string} name
  */
 export async function findPerson(name) {
@@ -200,11 +214,17 @@ export async function findPerson(name) {
   return { ...NO_CONVERSATION, name: spelled, partner, member: true, first: 1 };
 }
 
-/** alertsOf is what the user has chosen for a conversation. parts/notifications/account.js stores it. @param {number} id */
+/**
+ * alertsOf is what the user has chosen for a conversation. parts/notifications/account.js stores it.
+ * @param {number} id
+ */
 export const alertsOf = (id) =>
   /** @type {Alerts} */ (stored(`level ${id}`) || stored(`alerts ${id}`) || stored(`all ${id}`));
 
-/** levelOf says what notifies. Without a choice, a room notifies of mentions, but counts all messages. @param {{id: number, name: string}} c */
+/**
+ * levelOf says what notifies. Without a choice, a room notifies of mentions, but counts all messages.
+ * @param {{id: number, name: string}} c
+ */
 export const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');
 
 on('returning', () => askAhead(listQuery()));

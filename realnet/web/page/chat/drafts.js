@@ -17,8 +17,8 @@ import { titleOf } from './people.js';
  */
 
 /**
- * A restore or a rollback gives a lost message's number to another one, and makes the page load anew. So a stored message counts only
- * once this page has had it from a server.
+ * A restore or a rollback gives a lost message's number to another one, and makes the page load anew.
+ * So a stored message counts only once this page has had it from a server.
  * @type {Set<string>}
  */
 const confirmed = new Set();
@@ -63,9 +63,11 @@ const roots = new Map();
 export const noteRoot = (m) => m && roots.set(keyOf(m.conversation, m.seq), identity(m));
 
 /**
- * nameOf tells under which name a draft is stored. Version 0.2 goes by the conversation's. A draft keeps the name that it was begun under,
- * so it stays with a room that is renamed, and does not pass to the next room of that name. #general is the exception: an import replaces it.
- * @param {Conversation} c @param {number} root
+ * nameOf tells under which name a draft is stored. Version 0.2 goes by the conversation's. A draft keeps the name that
+ * it was begun under, so it stays with a room that is renamed, and does not pass to the next room of that name.
+ * #general is the exception: an import replaces it.
+ * @param {Conversation} c
+ * @param {number} root
  */
 function nameOf(c, root) {
   if (root) return keyOf(c.id, root);
@@ -76,13 +78,23 @@ function nameOf(c, root) {
   return all[keyOf(c.id, 0)]?.name ?? (isTaken ? `${c.name}/${c.id}` : c.name);
 }
 
-/** loadDraft gives the draft for c, or for its thread root. @param {Conversation} c @param {number} root @returns {Draft} */
+/**
+ * loadDraft gives the draft for c, or for its thread root.
+ * @param {Conversation} c
+ * @param {number} root
+ * @returns {Draft}
+ */
 export function loadDraft(c, root) {
   const name = nameOf(c, root);
   return { ...JSON.parse(stored(`target ${name}`) || '{}'), text: stored(`draft ${name}`) };
 }
 
-/** The text has a key of its own, because version 0.2 stores it there. @param {Conversation} c @param {number} root @param {Draft} draft */
+/**
+ * The text has a key of its own, because version 0.2 stores it there.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {Draft} draft
+ */
 export function saveDraft(c, root, { text, ...targets }) {
   const name = nameOf(c, root);
   const hasTarget = Boolean(targets.replyTo ?? targets.edit ?? targets.files);
@@ -129,8 +141,8 @@ function takeDraft({ conversation, to, root }) {
   return draft.edit ? retarget(draft, draft.edit.message, undefined) : draft;
 }
 
-// checkDrafts runs before the page shows a conversation. A draft whose conversation or thread was lost in a restore or a rollback goes
-// to the conversation of that name, or waits for one.
+// checkDrafts runs before the page shows a conversation. A draft whose conversation or thread was lost in a restore or
+// a rollback goes to the conversation of that name, or waits for one.
 export async function checkDrafts() {
   const all = Object.values(origins()).flatMap((origin) => origin ?? []);
   const intact = await Promise.all(all.map(isIntact));
@@ -152,7 +164,12 @@ export async function checkDrafts() {
 
 on('returning', () => Object.values(origins()).forEach((origin) => origin?.root && askAhead(survivalQuery(origin.at))));
 
-/** joinDrafts has the texts and the files of both, and the targets of the first. @param {Draft} a @param {Draft} b @returns {Draft} */
+/**
+ * joinDrafts has the texts and the files of both, and the targets of the first.
+ * @param {Draft} a
+ * @param {Draft} b
+ * @returns {Draft}
+ */
 export const joinDrafts = (a, b) => ({
   ...a,
   text: [a.text, b.text].filter(Boolean).join('\n'),
@@ -175,9 +192,12 @@ export async function fetchAgain(conversation, m) {
 }
 
 /**
- * retarget returns the draft with today's version of the message that it names. If that is lost or was taken back, the draft names
- * it no more, and the text of an edit joins the new message.
- * @param {Draft} draft @param {Message} old @param {Message | undefined} today @returns {Draft}
+ * retarget returns the draft with today's version of the message that it names.
+ * If that is lost or was taken back, the draft names it no more, and the text of an edit joins the new message.
+ * @param {Draft} draft
+ * @param {Message} old
+ * @param {Message | undefined} today
+ * @returns {Draft}
  */
 export function retarget({ text, files, replyTo, edit }, old, today) {
   const message = today?.body ? today : undefined;

@@ -1,5 +1,6 @@
-// A return visit asks for its first messages before it has the list of conversations. It guesses the timeline's queries from a few numbers
-// that the last visit has stored. After a wrong guess the timeline asks for itself, which takes one more round trip.
+// A return visit asks for its first messages before it has the list of conversations. It guesses the timeline's queries
+// from a few numbers that the last visit has stored. After a wrong guess the timeline asks for itself, which takes one
+// more round trip.
 
 import { on, state, store, stored } from '../lib/state.js';
 import { askAhead } from '../net/connection.js';
@@ -8,7 +9,11 @@ import { placeFor } from './places.js';
 import { spanQuery } from './span.js';
 import { rangesAround } from './timeline.js';
 
-/** @param {number} id of the conversation that will open @param {number} root of its thread, if one will @param {number} [seq] */
+/**
+ * @param {number} id of the conversation that will open
+ * @param {number} root of its thread, if one will
+ * @param {number} [seq]
+ */
 export function askForFirstMessages(id, root, seq) {
   if (!id) return;
   const [storedID, ...numbers] = stored('open at').split(' ').map(Number);

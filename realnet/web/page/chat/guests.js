@@ -1,4 +1,5 @@
-// People from outside the team read along in some conversations. The page says so where one writes, and before a guest is added.
+// People from outside the team read along in some conversations.
+// The page says so where one writes, and before a guest is added.
 
 /** @import { Conversation } from './conversations.js' */
 import { button, confirm, fill, thisDialog } from '../lib/dom.js';

@@ -1,5 +1,6 @@
-// A reply can mention somebody who does not follow its thread: by @channel or @here, or by name if the thread is older than their
-// membership. Neither the conversation nor Threads shows it. So the conversation's mark stops before it, and a line leads to it.
+// A reply can mention somebody who does not follow its thread: by @channel or @here, or by name if the thread is older
+// than their membership. Neither the conversation nor Threads shows it. So the conversation's mark stops before it, and
+// a line leads to it.
 // The line also leads to a mention among many unread messages, which a jump to the end would pass.
 
 /** @import { Conversation } from './conversations.js' */
@@ -29,13 +30,19 @@ export function markSeen(replies) {
   if (fresh.length > 0) emit('seen', fresh);
 }
 
-/** isHidden says whether only the line leads to a mention behind the conversation's mark. @param {Received.Message} m */
+/**
+ * isHidden says whether only the line leads to a mention behind the conversation's mark.
+ * @param {Received.Message} m
+ */
 const isHidden = (m) =>
   m.placement === 'PLACEMENT_THREAD' &&
   !seen.has(m.index) &&
   !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
 
-/** fetchUnread gives the oldest first. The list also has the mentions in other conversations. @param {Conversation} c */
+/**
+ * fetchUnread gives the oldest first. The list also has the mentions in other conversations.
+ * @param {Conversation} c
+ */
 async function fetchUnread(c) {
   /** @type {Mention[]} */
   const all = [];

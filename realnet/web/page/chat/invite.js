@@ -1,7 +1,9 @@
-// Finding the code in an invite, as mail and chat programs wrap and quote it. internal/pasted does the same for the programs.
+// Finding the code in an invite, as mail and chat programs wrap and quote it.
+// internal/pasted does the same for the programs.
 
 /**
- * inviteCode finds the code in a link, in a parley:// invite, or alone. Other text may stand around a link or an invite.
+ * inviteCode finds the code in a link, in a parley:// invite, or alone.
+ * Other text may stand around a link or an invite.
  * It is empty if the invite is damaged or cut off.
  * @param {string} text
  */
@@ -12,7 +14,10 @@ export const inviteCode = (text) =>
     .match(/^[^\w-]*([\w-]{22})[^\w-]*$/)?.[1] ??
     '');
 
-/** personalCode finds NAME.CODE in a personal invite. One that begins with parley:// has the servers' keys before that. @param {string} text */
+/**
+ * personalCode finds NAME.CODE in a personal invite. One that begins with parley:// has the servers' keys before that.
+ * @param {string} text
+ */
 export const personalCode = (text) =>
   find(text, /(?:parley:[^#]*\/reset#[\w-]*\.|https?:[^#]*\/reset#)([\w.-]{1,32}\.[\w-]{22})(?![\w-])/);
 

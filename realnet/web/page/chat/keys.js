@@ -43,7 +43,14 @@ function markRead(timeline) {
   );
 }
 
-/** @typedef {{composer: Composer, timeline: Timeline, thread: ThreadPane | null, threads: ThreadsView | null}} Panes the last two are null until they are opened */
+/**
+ * @typedef {{
+ *   composer: Composer,
+ *   timeline: Timeline,
+ *   thread: ThreadPane | null,
+ *   threads: ThreadsView | null,
+ * }} Panes the last two are null until they are opened
+ */
 
 /** composerAt is the one that a key is meant for. @param {EventTarget | null} target @param {Panes} panes */
 function composerAt(target, { composer, timeline, thread, threads }) {

@@ -1,4 +1,5 @@
-// The messages that links in a timeline lead to. Each reader's page asks for them itself, so a quote shows only what that reader may read.
+// The messages that links in a timeline lead to.
+// Each reader's page asks for them itself, so a quote shows only what that reader may read.
 
 /** @import { Message } from './conversations.js' */
 import { on, state } from '../lib/state.js';
@@ -7,7 +8,10 @@ import { joined, pushedMessage, threadMessages } from './conversations.js';
 import { parse } from './markup.js';
 import { ownHash } from './text.js';
 
-/** @typedef {{conversation: number, seq: number, m?: Message}} Link without m, the message is on its way or cannot be read */
+/**
+ * @typedef {{conversation: number, seq: number, m?: Message}} Link
+ *   without m, the message is on its way or cannot be read
+ */
 
 const MAX_QUOTES = 3; // of one message
 const TO_MESSAGE = /^#\/c\/(\d{1,15})(?:\/t(?:\/\d+)?)?\/(\d{1,15})$/;
@@ -63,7 +67,10 @@ export class LinkedMessages {
       });
   }
 
-  /** @param {(link: Link) => unknown} isStale @param {typeof keep} [meanwhile] gives what is quoted until the answer comes */
+  /**
+   * @param {(link: Link) => unknown} isStale
+   * @param {typeof keep} [meanwhile] gives what is quoted until the answer comes
+   */
   #renew(isStale, meanwhile) {
     for (const [hash, link] of this.#links) {
       if (!isStale(link)) continue;

@@ -46,7 +46,12 @@ export class MentionHint {
       );
   }
 
-  /** check looks at a text that the user has sent to c. @param {Conversation} c @param {string} text @param {string} [replaced] the text before an edit */
+  /**
+   * check looks at a text that the user has sent to c.
+   * @param {Conversation} c
+   * @param {string} text
+   * @param {string} [replaced] the text before an edit
+   */
   async check(c, text, replaced) {
     const earlier = [state.me.name.toLowerCase(), ...mentionedNames(replaced ?? '')];
     const added = mentionedNames(text).filter((name) => !earlier.includes(name));

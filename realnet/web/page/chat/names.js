@@ -70,7 +70,11 @@ function lookSoon() {
   }, 50);
 }
 
-/** openCard leaves the click to the link if it asks for a new tab, or if the page has no profile to show. @param {MouseEvent} event @param {string} name */
+/**
+ * openCard leaves the click to the link if it asks for a new tab, or if the page has no profile to show.
+ * @param {MouseEvent} event
+ * @param {string} name
+ */
 function openCard(event, name) {
   if (!personOf(name) || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();

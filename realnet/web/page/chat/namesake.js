@@ -43,9 +43,11 @@ export async function grant(name, label, action) {
 }
 
 /**
- * showNamesake puts a warning into a place if c is with a namesake. A message names its recipient's uid, so that cannot change meanwhile.
+ * showNamesake puts a warning into a place if c is with a namesake.
+ * A message names its recipient's uid, so that cannot change meanwhile.
  * A group that does not exist yet is checked for each of its people.
- * @param {HTMLElement} place @param {Conversation} c
+ * @param {HTMLElement} place
+ * @param {Conversation} c
  */
 export async function showNamesake(place, c) {
   const shown = (place.dataset.partner = `${c.partner} ${c.group && !c.id ? c.name : ''}`);

@@ -1,4 +1,5 @@
-// Loads parts of the page when they are first used. Each has a folder in parts, and its entry point has the name of that folder.
+// Loads parts of the page when they are first used.
+// Each has a folder in parts, and its entry point has the name of that folder.
 // Their files are those of this page's version: files.go names them in #on-demand.
 
 import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
@@ -34,8 +35,11 @@ const linksOf = (part) =>
 const sharedLinks = linksOf('shared'); // files_shared.go makes this part, from which all others import
 
 /**
- * loader has all files whole before the browser sees a link to any, because a browser never tries a failed module again.
- * @template T @param {string} part @param {() => Promise<T>} start
+ * loader has all files whole before the browser sees a link to any, because a browser never tries a
+ * failed module again.
+ * @template T
+ * @param {string} part
+ * @param {() => Promise<T>} start
  */
 export function loader(part, start) {
   /** @type {Promise<T> | null} */
@@ -69,8 +73,12 @@ export const fileViews = loader('files', async () => (views = await import('../p
 let views;
 
 /**
- * withViews calls use at once if parts/files/files.js is there, and otherwise when it has arrived. It tries again as long as node is shown.
- * @template T @param {Element} node @param {(loaded: NonNullable<typeof views>) => T} use @returns {T | undefined}
+ * withViews calls use at once if parts/files/files.js is there, and otherwise when it has arrived.
+ * It tries again as long as node is shown.
+ * @template T
+ * @param {Element} node
+ * @param {(loaded: NonNullable<typeof views>) => T} use
+ * @returns {T | undefined}
  */
 export function withViews(node, use) {
   if (views) return use(views);
@@ -86,7 +94,8 @@ function startListeners() {
 }
 
 // prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
-// It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages, writing for keys, and erasure.
+// It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages,
+// writing for keys, and erasure.
 export const prefetch = () =>
   Promise.allSettled([
     uploading(),
@@ -152,7 +161,11 @@ export function hideAdministration() {
   fill($('admin-body'));
 }
 
-/** showOnDemand opens a dialog at once, and lets the loaded one take its place. @param {string} title @param {'showInvite' | 'showDevices'} show */
+/**
+ * showOnDemand opens a dialog at once, and lets the loaded one take its place.
+ * @param {string} title
+ * @param {'showInvite' | 'showDevices'} show
+ */
 export function showOnDemand(title, show) {
   const part = el('div');
   dialog(title, part);

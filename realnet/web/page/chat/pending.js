@@ -1,4 +1,5 @@
-// The texts that are not sent yet. Those of the open thread stand above its composer, and all others above the conversation's.
+// The texts that are not sent yet.
+// Those of the open thread stand above its composer, and all others above the conversation's.
 
 import { $, button, confirm, el, reconcile, speak } from '../lib/dom.js';
 import { isRoom, on, state } from '../lib/state.js';
@@ -23,7 +24,10 @@ export const pendingInThread = el('ul.pending', { ariaLabel: 'Replies that are n
 let box = null;
 let pendingTimer = 0;
 
-/** hasLeftThread says that a reply's root may be lost, so that the text would go to the conversation itself. @param {Line} line */
+/**
+ * hasLeftThread says that a reply's root may be lost, so that the text would go to the conversation itself.
+ * @param {Line} line
+ */
 const hasLeftThread = (line) => Boolean(line.root) && !line.about;
 
 function render() {
@@ -68,8 +72,8 @@ function addressee({ to = '', command }) {
   return command?.send?.placement ? `a thread ${isRoom({ name: to }) ? 'in' : 'with'} ${title}` : title;
 }
 
-// followRenames gives the texts that can still be changed the present names of their rooms. After a restore or a rollback, another room
-// may have the id. Then the text keeps its name, and servers refuse it.
+// followRenames gives the texts that can still be changed the present names of their rooms.
+// After a restore or a rollback, another room may have the id. Then the text keeps its name, and servers refuse it.
 async function followRenames() {
   for (const line of (box ? textsIn(box) : []).filter(({ code, dseq }) => code || dseq === 0)) {
     const room = joined().find((c) => c.id === line.conversation && isRoom(c));

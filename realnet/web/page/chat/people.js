@@ -1,5 +1,6 @@
 // The directory in memory, and how people are shown. It is read at the start, and updated when a list of people opens.
-// Otherwise only the people on the screen are asked about. The elements of nameOf and avatarOf keep themselves up to date.
+// Otherwise only the people on the screen are asked about.
+// The elements of nameOf and avatarOf keep themselves up to date.
 
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
 import { isGroup, isRoom, knowsLevel7, on, state } from '../lib/state.js';
@@ -20,7 +21,10 @@ const PER_QUERY = 30; // a server takes 1,024 bytes of names
 const PER_REFRESH = 90;
 const HOOK = / \(bot\)$/; // ends the name of a program that has no account, such as a webhook
 
-/** @type {Map<string, Person & {looks: string[]}>} by key. looks: the skeletons of its names, first that of the shown one */
+/**
+ * @type {Map<string, Person & {looks: string[]}>} by key.
+ *   looks: the skeletons of its names, first that of the shown one
+ */
 const people = new Map();
 /** @type {Map<string, number>} how many people have a name of each skeleton */
 const bearers = new Map([
@@ -105,18 +109,27 @@ export function labelOf(name) {
 }
 
 /**
- * nameOf is an element with a person's label. Without room it cuts the display name, never the account's. inList marks a guest, and who cannot read.
+ * nameOf is an element with a person's label. Without room it cuts the display name, never the account's.
+ * inList marks a guest, and who cannot read.
  * @param {string} name
  */
 export const nameOf = (name, inList = false) => bind(el(inList ? 'span.person.listed' : 'span.person'), name);
 
-/** authorOf is nameOf for a message, which says itself whether a program wrote it: the bot may be new or deleted. @param {string} name @param {boolean} [program] */
+/**
+ * authorOf is nameOf for a message, which says itself whether a program wrote it: the bot may be new or deleted.
+ * @param {string} name
+ * @param {boolean} [program]
+ */
 export const authorOf = (name, program) => bind(el(program ? 'span.person.program' : 'span.person'), name);
 
-// botMark has a look that no text has. For those who hear it, isDoubtful adds the account's name to a display name that says "bot".
+// botMark has a look that no text has.
+// For those who hear it, isDoubtful adds the account's name to a display name that says "bot".
 export const botMark = () => el('small.bot', ' bot');
 
-/** avatarOf has the photo or the display name's first letter, and with presence a dot while the person is online. @param {string} name */
+/**
+ * avatarOf has the photo or the display name's first letter, and with presence a dot while the person is online.
+ * @param {string} name
+ */
 export function avatarOf(name, presence = false) {
   const node = avatar(name);
   node.classList.toggle('presence', presence);
@@ -169,7 +182,10 @@ export const titleOf = (c) =>
 /** groupOf is "Group of 3". @param {{name: string}} group */
 export const groupOf = (group) => `Group of ${othersIn(group).length + 1}`;
 
-/** audienceOf is titleOf for a line whose end may be cut off. A group must not look like its first member there. @param {{name: string}} c */
+/**
+ * audienceOf is titleOf for a line whose end may be cut off. A group must not look like its first member there.
+ * @param {{name: string}} c
+ */
 export const audienceOf = (c) => (isGroup(c) ? `${groupOf(c)}: ${titleOf(c)}` : titleOf(c));
 
 /** headingOf is titleOf as elements. @param {{name: string}} c @returns {import('../lib/dom.js').Child} */
@@ -265,8 +281,10 @@ export async function directory() {
 }
 
 /**
- * showFromDirectory opens a dialog at once, and lets the loaded one take its place. What is typed meanwhile goes into its first field.
- * @param {string} title @param {(loaded: typeof import('../parts/directory/directory.js')) => unknown} show
+ * showFromDirectory opens a dialog at once, and lets the loaded one take its place.
+ * What is typed meanwhile goes into its first field.
+ * @param {string} title
+ * @param {(loaded: typeof import('../parts/directory/directory.js')) => unknown} show
  */
 export function showFromDirectory(title, show) {
   if (dialogs) return show(dialogs);

@@ -1,5 +1,5 @@
-// The names in the form for signing up. What can be an account's name is one. Anything else becomes the display name, and the
-// form proposes an account name for it.
+// The names in the form for signing up. What can be an account's name is one.
+// Anything else becomes the display name, and the form proposes an account name for it.
 
 import { el, field, textFields, toast } from '../lib/dom.js';
 import { knowsLevel7, on, state } from '../lib/state.js';

@@ -1,4 +1,5 @@
-// Asks the browser not to delete drafts and pending texts when it is short of space, or when the site has not been visited for long.
+// Asks the browser not to delete drafts and pending texts when it is short of space, or when the site has not been
+// visited for long.
 //
 // Firefox shows a prompt. So the page asks when the user has just sent a text, and at most once a week.
 

@@ -1,10 +1,14 @@
-// Where the user was reading. A tab remembers it for each conversation and thread, and for each entry of its history: Back and a reload return there.
+// Where the user was reading. A tab remembers it for each conversation and thread, and for each entry of its history:
+// Back and a reload return there.
 
 /** @import { Conversation } from './conversations.js' */
 import { accountKey, remember, remembered } from '../lib/state.js';
 import { linkTo } from './conversations.js';
 
-/** @typedef {{seq: number, time: number, bottomPx: number}} Place a message, and how far its lower edge is from the top of the list */
+/**
+ * @typedef {{seq: number, time: number, bottomPx: number}} Place
+ *   a message, and how far its lower edge is from the top of the list
+ */
 
 export const THREADS = '#/threads';
 const MAX_PLACES = 200;
@@ -15,7 +19,12 @@ const places = () => new Map(JSON.parse(remembered('places') || '[]'));
 /** address is what the page is to open. An entry that another account has left in the tab's history names nothing. */
 export const address = () => ((history.state?.account ?? accountKey()) === accountKey() ? location.hash : '');
 
-/** linkToThread leads to the thread of the message root, and there to the reply seq. @param {number} id @param {number} root @param {number} [seq] */
+/**
+ * linkToThread leads to the thread of the message root, and there to the reply seq.
+ * @param {number} id
+ * @param {number} root
+ * @param {number} [seq]
+ */
 export const linkToThread = (id, root, seq) => `${linkTo(id)}/t/${root}${seq ? `/${seq}` : ''}`;
 
 /** linkToMessage leads into its thread if m is shown only there. @param {Received.Message} m */
@@ -29,8 +38,11 @@ export function goTo(hash) {
 }
 
 /**
- * beginVisit puts what is opened into the address. It returns a name for this entry of the history, which is the same when the user comes back.
- * @param {Conversation} c @param {number} root @param {number} [seq]
+ * beginVisit puts what is opened into the address.
+ * It returns a name for this entry of the history, which is the same when the user comes back.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {number} [seq]
  */
 export function beginVisit(c, root, seq) {
   const visit = (address() && history.state?.visit) || crypto.randomUUID();
@@ -43,8 +55,12 @@ export function beginVisit(c, root, seq) {
 const keyOf = (name, root) => (root ? `${name} ${root}` : `${name}`);
 
 /**
- * placeFor tells where to open c, or its thread root. It is undefined if seq decides, and null at the end, where unread messages decide.
- * @param {{id: number}} c @param {number} root @param {number | undefined} seq @param {string} visit
+ * placeFor tells where to open c, or its thread root.
+ * It is undefined if seq decides, and null at the end, where unread messages decide.
+ * @param {{id: number}} c
+ * @param {number} root
+ * @param {number | undefined} seq
+ * @param {string} visit
  */
 export function placeFor(c, root, seq, visit) {
   const all = places();

@@ -13,7 +13,13 @@ const MAX_NAMES = 50; // of one text; each is compared with the whole directory
 const COMMAND =
   /^\s*(\/(?:active|apps|archive|away|call|collapse|dm|dnd|expand|gif|giphy|help|huddle|invite|join|kick|leave|me|msg|mute|open|poll|remind|remove|rename|search|shortcuts|shrug|status|topic|who|zoom))(?!\S)/i;
 
-/** offerChoice gives the chosen label once the dialog has closed, or nothing. @param {string} title @param {string} text @param {string[]} labels @returns {Promise<string>} */
+/**
+ * offerChoice gives the chosen label once the dialog has closed, or nothing.
+ * @param {string} title
+ * @param {string} text
+ * @param {string[]} labels
+ * @returns {Promise<string>}
+ */
 export const offerChoice = (title, text, ...labels) =>
   new Promise((answer) => {
     let chosen = '';
@@ -63,8 +69,10 @@ export async function mayPost(c, text) {
 }
 
 /**
- * withAccountNames turns "@Nora Quist" into "@nora.quist", because servers know only the names of accounts. It gives null if the user cancels.
- * Anybody can take the display name "bob please", so it asks where the text also reads as the mention of another account.
+ * withAccountNames turns "@Nora Quist" into "@nora.quist", because servers know only the names of accounts.
+ * It gives null if the user cancels.
+ * Anybody can take the display name "bob please", so it asks where the text also reads as the mention of
+ * another account.
  * @param {string} text
  */
 export async function withAccountNames(text) {

@@ -1,4 +1,5 @@
-// How far the account's marks move for what a timeline has on the screen. Each function gives nothing if its mark stays.
+// How far the account's marks move for what a timeline has on the screen.
+// Each function gives nothing if its mark stays.
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Scroller } from './scroller.js' */
@@ -18,8 +19,11 @@ export function readThread(scroller, { id }, root) {
 }
 
 /**
- * A conversation's mark also passes the replies behind the last message in sight: their threads have marks of their own.
- * @param {Scroller} scroller @param {Conversation} c @param {number} limit it goes no further
+ * A conversation's mark also passes the replies behind the last message in sight: their threads have
+ * marks of their own.
+ * @param {Scroller} scroller
+ * @param {Conversation} c
+ * @param {number} limit it goes no further
  */
 export function readConversation(scroller, { id, read }, limit) {
   const { messages, to } = scroller.view.span;

@@ -1,4 +1,5 @@
-// Changing rooms, and opening the dialogs about conversations. Those are in parts/directory/rooms.js, which is loaded on demand.
+// Changing rooms, and opening the dialogs about conversations.
+// Those are in parts/directory/rooms.js, which is loaded on demand.
 
 import { state } from '../lib/state.js';
 import { runNow } from '../net/sender.js';

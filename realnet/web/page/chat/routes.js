@@ -30,7 +30,8 @@ const composer = new Composer(timeline);
 /** @type {import('./keys.js').Panes} */
 export const panes = { timeline, composer, thread: null, threads: null };
 
-// shown is what the last address has opened. visit is the one in which the conversation was opened, which a thread does not change.
+// shown is what the last address has opened.
+// visit is the one in which the conversation was opened, which a thread does not change.
 let shown = { address: '', id: 0, root: 0, visit: '' };
 let hasNothing = false; // the account has no conversation yet, so its first one opens by itself
 
@@ -78,7 +79,11 @@ function decoded(name) {
 /** @param {number} conversation @param {number} seq */
 const messageQuery = (conversation, seq) => ({ history: { conversation, after: seq - 1, limit: 1 } });
 
-/** findRoot gives the root of a message that only its thread shows, or 0. @param {Conversation} c @param {number} seq */
+/**
+ * findRoot gives the root of a message that only its thread shows, or 0.
+ * @param {Conversation} c
+ * @param {number} seq
+ */
 async function findRoot(c, seq) {
   if (c.id === shown.id && timeline.held(seq)) return 0;
   const reply = await askNow(messageQuery(c.id, seq)).catch(() => null); // the timeline says what is wrong
@@ -119,7 +124,11 @@ async function openConversation() {
   return showing;
 }
 
-/** offerDraft is for a first message to an account that has gone. The list has a row for it, but no composer can show it. @param {string} name */
+/**
+ * offerDraft is for a first message to an account that has gone.
+ * The list has a row for it, but no composer can show it.
+ * @param {string} name
+ */
 function offerDraft(name) {
   const c = { ...NO_CONVERSATION, name };
   const { text, files = [] } = loadDraft(c, 0);
@@ -179,7 +188,8 @@ function hideThread() {
   if (hadFocus && (opener || !composer.offerFocus())) timeline.select(opener);
 }
 
-// leaveThread does what Back does, if that leads to the conversation. So threads that were closed leave nothing to go back through.
+// leaveThread does what Back does, if that leads to the conversation.
+// So threads that were closed leave nothing to go back through.
 // The pane closes at once, as a second Escape must not go back again.
 function leaveThread() {
   const { followsConversation, depth = 0 } = history.state ?? {};

@@ -1,4 +1,5 @@
-// One message in a timeline. describeRow decides all that a row shows, and renderRow draws it from that description alone.
+// One message in a timeline. describeRow decides all that a row shows, and renderRow draws it from that
+// description alone.
 // So a row needs to be drawn again exactly when its description changes.
 
 /** @import { Conversation, Message } from './conversations.js' */
@@ -27,7 +28,10 @@ const LINE = 110; // characters, on a wide screen
 /** @type {Set<number>} the positions of the long messages that the user has opened */
 const unfolded = new Set();
 
-/** @typedef {'reply' | 'edit' | 'unfold' | 'markUnread' | 'copyLink'} TimelineAction the actions that a row leaves to its timeline */
+/**
+ * @typedef {'reply' | 'edit' | 'unfold' | 'markUnread' | 'copyLink'} TimelineAction
+ *   the actions that a row leaves to its timeline
+ */
 /** @typedef {ReturnType<typeof describeRow>} Row */
 
 /** @param {Message} m */
@@ -41,8 +45,16 @@ export const isEditable = (m) =>
   isMine(m) && m.body !== '' && !m.notice && (isRecent(m) || state.hello.policy.editAlways);
 
 /**
- * @param {Conversation} c @param {Message} m
- * @param {{previous?: Message, quoted?: Message, linked?: Message[], isNew: boolean, inThread?: number, several?: boolean}} around isNew: the line "New messages" stands above m.
+ * @param {Conversation} c
+ * @param {Message} m
+ * @param {{
+ *   previous?: Message,
+ *   quoted?: Message,
+ *   linked?: Message[],
+ *   isNew: boolean,
+ *   inThread?: number,
+ *   several?: boolean,
+ * }} around isNew: the line "New messages" stands above m.
  *   inThread: the root, if the timeline shows a thread. several: m stands for a run of erased messages
  */
 export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThread = 0, several }) {
@@ -224,7 +236,12 @@ export function renderRow(row, id, act) {
   return el('li', row.newDay && el('h2.line', day(date)), row.isNew && el('h2.line.new', 'New messages'), message);
 }
 
-/** renderFolded judges by the text, because measuring each row would take a layout. @param {Row} row @param {string} id @param {(action: TimelineAction) => unknown} act */
+/**
+ * renderFolded judges by the text, because measuring each row would take a layout.
+ * @param {Row} row
+ * @param {string} id
+ * @param {(action: TimelineAction) => unknown} act
+ */
 function renderFolded(row, id, act) {
   const body = renderText(textOf(row));
   const lines = [...body.querySelectorAll('p, pre, blockquote, li, tr, h3')].flatMap((block) =>
@@ -249,7 +266,11 @@ function renderFolded(row, id, act) {
   return [body, el('div.fold', toggle)];
 }
 
-/** roveIn lets Tab reach a message's controls only while it is selected. Otherwise a busy room would have hundreds of stops. @param {HTMLElement} message */
+/**
+ * roveIn lets Tab reach a message's controls only while it is selected.
+ * Otherwise a busy room would have hundreds of stops.
+ * @param {HTMLElement} message
+ */
 function roveIn(message) {
   const setStops = (/** @type {number} */ tabIndex) =>
     message.querySelectorAll('.roving').forEach((node) => Object.assign(node, { tabIndex }));
@@ -300,7 +321,11 @@ function renderQuote({ quote, refers }) {
   return el('a.quote', { href: quote.href }, lead, ' ', renderBrief(quote));
 }
 
-/** renderOrigin says who wrote a message of a search or a list, where, and when. @param {Received.Hit} hit @param {Received.Message} m */
+/**
+ * renderOrigin says who wrote a message of a search or a list, where, and when.
+ * @param {Received.Hit} hit
+ * @param {Received.Message} m
+ */
 export function renderOrigin({ in: where, author }, m) {
   const place = headingOf({ name: where });
   return el(

@@ -70,7 +70,11 @@ function perform(row, action, act) {
   return action === 'pin' || action === 'unpin' ? void pin(row, action === 'unpin').catch(showError) : act(action);
 }
 
-/** takeBack asks first. @param {{conversation: number, seq: number, index: number}} m @param {() => unknown} [agreed] */
+/**
+ * takeBack asks first.
+ * @param {{conversation: number, seq: number, index: number}} m
+ * @param {() => unknown} [agreed]
+ */
 export const takeBack = (m, agreed) =>
   confirm(
     'Take this message back?',
@@ -82,7 +86,10 @@ export const takeBack = (m, agreed) =>
     },
   );
 
-/** The browser cannot return the focus from a dialog: the bar is hidden by then, and the row may be a new one. @param {() => void} refocus */
+/**
+ * The browser cannot return the focus from a dialog: the bar is hidden by then, and the row may be a new one.
+ * @param {() => void} refocus
+ */
 function refocusOnClose(refocus) {
   const isLost = () =>
     !theDialog().open && (document.activeElement === document.body || theDialog().contains(document.activeElement));
@@ -160,7 +167,12 @@ function inBar(actions) {
   return usual.length < actions.length ? [...usual, 'more'] : usual;
 }
 
-/** offerActions draws the bar only when it is first needed. @param {HTMLElement} message @param {Row} row @param {(action: TimelineAction) => unknown} act */
+/**
+ * offerActions draws the bar only when it is first needed.
+ * @param {HTMLElement} message
+ * @param {Row} row
+ * @param {(action: TimelineAction) => unknown} act
+ */
 export function offerActions(message, row, act) {
   const bar = message.appendChild(el('div.actions'));
   const draw = () =>

@@ -1,4 +1,5 @@
-// The geometry of a timeline: which of its messages are on the screen, and how they stay there while rows and sizes change.
+// The geometry of a timeline: which of its messages are on the screen, and how they stay there while rows
+// and sizes change.
 
 /** @import { Place } from './places.js' */
 import { el, theDialog } from '../lib/dom.js';
@@ -125,7 +126,8 @@ export class Scroller {
     this.view.place = this.currentPlace();
   }
 
-  // resized keeps the end in sight when a draft, a pending text, a banner or a keyboard takes room, and the place when lines break anew.
+  // resized keeps the end in sight when a draft, a pending text, a banner or a keyboard takes room, and the place when
+  // lines break anew.
   // It says whether the list has just appeared.
   resized() {
     const { atEnd, place } = this.view;
@@ -137,7 +139,11 @@ export class Scroller {
     return !was.height;
   }
 
-  /** keyPressed moves among the messages, and into their threads. @param {KeyboardEvent} event @param {number} root of the thread that is shown, or 0 */
+  /**
+   * keyPressed moves among the messages, and into their threads.
+   * @param {KeyboardEvent} event
+   * @param {number} root of the thread that is shown, or 0
+   */
   keyPressed(event, root) {
     const { key } = event;
     if (event.defaultPrevented || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;

@@ -1,4 +1,5 @@
-// Draws the signs: the list of conversations with the marks at its edges, the title, the tab's icon, and the line that leads into threads.
+// Draws the signs: the list of conversations with the marks at its edges, the title, the tab's icon, and the line that
+// leads into threads.
 
 /** @import { Sign } from './signs.js' */
 import { $, button, el, fill, focusKeeper, icon, reconcile, toast } from '../lib/dom.js';
@@ -26,7 +27,10 @@ let frame = 0;
 /** @param {number} n */
 const short = (n) => (n > 999 ? '999+' : `${n}`);
 
-/** describe has all that a row shows. @param {Omit<Partial<Sign>, 'c'> & {c: Partial<Sign['c']> & {name: string}}} sign */
+/**
+ * describe has all that a row shows.
+ * @param {Omit<Partial<Sign>, 'c'> & {c: Partial<Sign['c']> & {name: string}}} sign
+ */
 function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, personal, drafts: begun = [] }) {
   return {
     id: c.id,
@@ -107,7 +111,12 @@ function renderItem(c) {
   );
 }
 
-/** @param {string} id @param {Item[]} items @param {string} hint stands in an empty section @param {string | false} [adder] the button that it stands for */
+/**
+ * @param {string} id
+ * @param {Item[]} items
+ * @param {string} hint stands in an empty section
+ * @param {string | false} [adder] the button that it stands for
+ */
 function renderSection(id, items, hint = '', adder = false) {
   if (items.length > 0 || !hint) reconcile($(id), items, (c) => Object.values(c).join(), renderItem);
   else if (choiceOf('only-unread')) fill($(id), el('li.hint', 'Nothing unread'));
@@ -165,7 +174,8 @@ function renderView(id, n, spoken) {
   );
 }
 
-// renderEdges marks the edges of the list beyond which something waits. A mark leads first to what is meant for the user.
+// renderEdges marks the edges of the list beyond which something waits.
+// A mark leads first to what is meant for the user.
 function renderEdges() {
   frame = 0;
   const { top, bottom } = list.getBoundingClientRect();
@@ -223,7 +233,10 @@ async function renderIcon(mark) {
   if (mark === tabIcon.className) tabIcon.href = href;
 }
 
-/** renderLeads shows where the signs of the open conversation come from, if that is a thread: its root may be far up. @param {Sign} [sign] */
+/**
+ * renderLeads shows where the signs of the open conversation come from, if that is a thread: its root may be far up.
+ * @param {Sign} [sign]
+ */
 function renderLeads(sign) {
   const threads = sign?.threads.filter((t) => t.inList && t.root !== state.thread) ?? [];
   const draft = sign?.drafts.find((root) => root !== state.thread);
@@ -263,7 +276,11 @@ function render() {
   $('open-menu').title = personal ? `${count(personal, 'unread message')} for you` : waits ? 'Unread messages' : '';
 }
 
-/** goToUnread opens the next conversation or thread in which something waits. The open conversation's threads come first. @param {number} step */
+/**
+ * goToUnread opens the next conversation or thread in which something waits.
+ * The open conversation's threads come first.
+ * @param {number} step
+ */
 export function goToUnread(step) {
   const all = step > 0 ? ordered : [...ordered].reverse();
   const at = all.findIndex((s) => s.open);

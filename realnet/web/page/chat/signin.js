@@ -61,7 +61,10 @@ function wholeCode(text) {
   return code;
 }
 
-/** openPersonalInvite leaves the form for a new account, as such an invite is for one that exists. @param {Event} event */
+/**
+ * openPersonalInvite leaves the form for a new account, as such an invite is for one that exists.
+ * @param {Event} event
+ */
 function openPersonalInvite(event) {
   const code = personalCode(inputOf(event).value);
   if (code) location.assign(`/reset#${code}/welcome`);
@@ -89,7 +92,11 @@ export function showCard(title, text, ...content) {
   )?.focus();
 }
 
-/** renderUnsent shows the texts only on request, as somebody else may be at the screen by now. An account that has ended cannot come back for them. @param {Line[]} unsent */
+/**
+ * renderUnsent shows the texts only on request, as somebody else may be at the screen by now.
+ * An account that has ended cannot come back for them.
+ * @param {Line[]} unsent
+ */
 function renderUnsent(unsent) {
   const texts = el('div', { role: 'status' });
   return [
@@ -110,7 +117,12 @@ function renderUnsent(unsent) {
   ];
 }
 
-/** askToTakeOver is for an account that has no room for this device. @param {Received.Reply} reply @param {() => unknown} takeOver @param {() => unknown} back */
+/**
+ * askToTakeOver is for an account that has no room for this device.
+ * @param {Received.Reply} reply
+ * @param {() => unknown} takeOver
+ * @param {() => unknown} back
+ */
 function askToTakeOver({ code, result }, takeOver, back) {
   const other = code === 'E_LOGGED_IN_ELSEWHERE' && result;
   showCard(

@@ -1,19 +1,24 @@
 // signsOf decides all signs of what waits for the user: in the list, the title, the icons, Threads and Mentions.
 //
-// The rule: whatever waits has a sign, and each sign leads to something that the user has not seen. TestSignsFollowTheRule checks it.
+// The rule: whatever waits has a sign, and each sign leads to something that the user has not seen.
+// TestSignsFollowTheRule checks it.
 
 /** @import { Alerts, Conversation } from './conversations.js' */
 /** @import { Mention, Unread } from './unread.js' */
 import { countsAll, markOf, streamKey } from './unread.js';
 
-/** @typedef {{conversation: number, root: number, read: number, unread: number, lastReply: number}} Followed a thread that the user follows */
+/**
+ * @typedef {{conversation: number, root: number, read: number, unread: number, lastReply: number}} Followed
+ *   a thread that the user follows
+ */
 /**
  * @typedef {object} Facts
  * @property {number} me
  * @property {Conversation[]} conversations of which the user is a member
  * @property {Map<string, Followed>} threads by streamKey
  * @property {Unread} unread
- * @property {Set<number>} seen the positions of the replies that this tab has shown. A thread has no mark for those who do not follow it
+ * @property {Set<number>} seen the positions of the replies that this tab has shown.
+ *   A thread has no mark for those who do not follow it
  * @property {(id: number) => Alerts} alertsOf
  * @property {(key: string) => string} choiceOf
  * @property {{conversation: number, root: number}[]} drafts
@@ -56,14 +61,25 @@ export function signsOf(facts) {
   };
 }
 
-/** isNewMention says whether the user has yet to see a mention in c. @param {Mention} m @param {Conversation} c @param {Pick<Facts, 'threads' | 'seen'>} facts */
+/**
+ * isNewMention says whether the user has yet to see a mention in c.
+ * @param {Mention} m
+ * @param {Conversation} c
+ * @param {Pick<Facts, 'threads' | 'seen'>} facts
+ */
 export function isNewMention(m, c, { threads, seen }) {
   if (m.placement !== 'PLACEMENT_THREAD') return m.seq > c.read;
   const thread = threads.get(streamKey(c.id, m.replyTo));
   return thread ? thread.unread > 0 && m.seq > thread.read : m.seq > c.read && !seen.has(m.index);
 }
 
-/** countIn counts each message once, though a reply may be a mention too, and stand in the conversation. @param {Conversation} c @param {Followed[]} withNews @param {boolean} all @param {Facts} facts */
+/**
+ * countIn counts each message once, though a reply may be a mention too, and stand in the conversation.
+ * @param {Conversation} c
+ * @param {Followed[]} withNews
+ * @param {boolean} all
+ * @param {Facts} facts
+ */
 function countIn(c, withNews, all, facts) {
   const listed = facts.unread.mentions.filter((m) => m.conversation === c.id);
   const inThreads = listed.filter((m) => m.placement === 'PLACEMENT_THREAD');

@@ -1,5 +1,6 @@
-// A span is what the page knows of a range of numbers in a conversation. A room leaves out the replies in threads, and a thread has
-// nothing else. So the numbers of its messages have gaps, and only from and to tell whether anything is missing.
+// A span is what the page knows of a range of numbers in a conversation. A room leaves out the replies in threads, and
+// a thread has nothing else. So the numbers of its messages have gaps, and only from and to tell whether anything is
+// missing.
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { knowsLevel7 } from '../lib/state.js';
@@ -21,11 +22,19 @@ export const WINDOW = 300; // the most messages that a span holds
 /** rootOf gives the number of the message in whose thread m is a reply, or 0. @param {Received.Message} m */
 export const rootOf = (m) => (m.placement === 'PLACEMENT_THREAD' || m.placement === 'PLACEMENT_BOTH' ? m.replyTo : 0);
 
-/** isShownIn says whether m belongs to the thread of root, or with root 0 to the conversation itself. @param {number} root @param {Message} m */
+/**
+ * isShownIn says whether m belongs to the thread of root, or with root 0 to the conversation itself.
+ * @param {number} root
+ * @param {Message} m
+ */
 export const isShownIn = (root, m) =>
   root ? m.seq === root || rootOf(m) === root : m.placement !== 'PLACEMENT_THREAD';
 
-/** firstOf is the lowest number that the user can see in a conversation, or in a thread. @param {Conversation} c @param {number} root */
+/**
+ * firstOf is the lowest number that the user can see in a conversation, or in a thread.
+ * @param {Conversation} c
+ * @param {number} root
+ */
 export const firstOf = (c, root) => Math.max(c.first, root);
 
 /** @param {number} from @returns {Span} */
@@ -63,8 +72,11 @@ export function within(span, from, to) {
 }
 
 /**
- * join adds a page that touches or overlaps the span. Any other would leave a gap. Of too many messages, the far end goes.
- * @param {Span} span @param {Span} page @returns {Span}
+ * join adds a page that touches or overlaps the span. Any other would leave a gap.
+ * Of too many messages, the far end goes.
+ * @param {Span} span
+ * @param {Span} page
+ * @returns {Span}
  */
 export function join(span, page) {
   if (page.from > span.to + 1 || page.to < span.from - 1) return span;
@@ -83,5 +95,10 @@ export function join(span, page) {
     : within(all, messages[messages.length - WINDOW].seq, Infinity);
 }
 
-/** spanOf is what a pushed message tells a conversation, or its thread root. @param {number} root @param {Message} m @returns {Span} */
+/**
+ * spanOf is what a pushed message tells a conversation, or its thread root.
+ * @param {number} root
+ * @param {Message} m
+ * @returns {Span}
+ */
 export const spanOf = (root, m) => ({ messages: isShownIn(root, m) ? [m] : [], from: m.seq, to: m.seq });

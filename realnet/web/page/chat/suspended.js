@@ -1,11 +1,18 @@
-// A conversation with somebody who is suspended, or has not claimed their imported account, says so above the text field.
+// A conversation with somebody who is suspended, or has not claimed their imported account, says so above
+// the text field.
 
 import { el, fill } from '../lib/dom.js';
 import { isGroup, isRoom } from '../lib/state.js';
 import { labelOf, onPeople, othersIn, personOf } from './people.js';
 import { listed } from './text.js';
 
-/** sentence names at most three people: more would push the text field behind a phone's keyboard. @param {string[]} names @param {string} one @param {string} many @param {string} rest */
+/**
+ * sentence names at most three people: more would push the text field behind a phone's keyboard.
+ * @param {string[]} names
+ * @param {string} one
+ * @param {string} many
+ * @param {string} rest
+ */
 function sentence(names, one, many, rest) {
   const labels = names.map(labelOf);
   if (names.length > 3) labels.splice(2, Infinity, `${names.length - 2} others`);

@@ -150,7 +150,10 @@ function renderEmoji(typed) {
 /** @param {string} text @returns {Span} */
 const plainSpan = (text) => ({ kind: 'text', text, target: '', style: 0 });
 
-/** inOneLine gives the spans of all lines. A list keeps its numbers, which may be part of a sentence. @param {string} text */
+/**
+ * inOneLine gives the spans of all lines. A list keeps its numbers, which may be part of a sentence.
+ * @param {string} text
+ */
 const inOneLine = (text) =>
   blocksOf(text)
     .filter(({ spans }) => !isBlank(spans))
@@ -167,7 +170,9 @@ export const renderLine = (text = '') => inOneLine(text.replace(/\p{Bidi_C}/gu, 
 
 /**
  * renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning.
- * @param {string} text @param {number} limit in characters. It cuts what is shown, so no mark loses its other half @param {string} more stands behind a cut
+ * @param {string} text
+ * @param {number} limit in characters. It cuts what is shown, so no mark loses its other half
+ * @param {string} more stands behind a cut
  */
 export const renderPlain = (text, limit = 200, more = '') =>
   el(
@@ -197,14 +202,18 @@ export const shownSpans = (text) =>
       (span.kind === 'emoji' && emojiOf(span.text)) || (isPerson(span) ? `@${labelOf(span.text.slice(1))}` : span.text),
   }));
 
-/** plainText is for places that take only a string. Struck words keep their tildes, or they would read as meant. @param {string} text */
+/**
+ * plainText is for places that take only a string. Struck words keep their tildes, or they would read as meant.
+ * @param {string} text
+ */
 export const plainText = (text) =>
   shownSpans(text)
     .map((span) => (span.style & 4 ? `~${span.text}~` : span.text))
     .join('');
 
 /**
- * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left. Nor do they decide its direction.
+ * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left.
+ * Nor do they decide its direction.
  * @param {string} text
  */
 function isolateNames(text) {
@@ -238,5 +247,6 @@ const shortDay = dateFormat({ dateStyle: 'medium' });
 /** when is the time of a date that is today, and otherwise its day. @param {number} date */
 export const when = (date) => (shortDay(date) === shortDay(Date.now()) ? clock(date) : shortDay(date));
 
-// The first use of Intl takes a slow phone over 100 ms, and patterns are compiled at their first use. Both fit into the wait for the first answers.
+// The first use of Intl takes a slow phone over 100 ms, and patterns are compiled at their first use.
+// Both fit into the wait for the first answers.
 on('returning', () => setTimeout(() => renderText(dateAndTime(0) + clock(0) + day(0))));

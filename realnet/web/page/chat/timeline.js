@@ -1,4 +1,5 @@
-// The messages of a conversation, or of one of its threads. A timeline holds a span of them, and moves it as the user scrolls.
+// The messages of a conversation, or of one of its threads.
+// A timeline holds a span of them, and moves it as the user scrolls.
 
 /** @import { EventPush, IsErased } from '../lib/state.js' */
 /** @import { Conversation, Message } from './conversations.js' */
@@ -49,7 +50,10 @@ export class Timeline {
   #latest = el('button.latest', { hidden: true, onclick: () => this.showLatest() }, 'Jump to latest');
   element = el('div.timeline', this.#scroller.element, this.#latest);
 
-  /** @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void} | null} where the user writes; a Composer sets it */
+  /**
+   * @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void} | null} where the user
+   *   writes; a Composer sets it
+   */
   composer = null;
   onrender = () => {};
 
@@ -88,9 +92,11 @@ export class Timeline {
   }
 
   /**
-   * show opens c, or the thread of its message root, at the message seq; Infinity is the end. Without seq it opens where the user stopped
-   * reading, or where new messages begin. A visit that the user comes back to opens where it was left.
-   * @param {Conversation} c @param {{root?: number, seq?: number, visit?: string}} where
+   * show opens c, or the thread of its message root, at the message seq; Infinity is the end. Without seq it opens
+   * where the user stopped reading, or where new messages begin. A visit that the user comes back to opens where it was
+   * left.
+   * @param {Conversation} c
+   * @param {{root?: number, seq?: number, visit?: string}} where
    */
   show(c, { root = 0, seq, visit = '' } = {}) {
     const again = visit === this.#visit; // a link to where the user is already
@@ -378,7 +384,8 @@ export class Timeline {
     else this.composer?.compose(action, m);
   }
 
-  // markRead moves the account's mark to what is on the screen. Each move is a log entry, so it waits for scrolling to go on.
+  // markRead moves the account's mark to what is on the screen.
+  // Each move is a log entry, so it waits for scrolling to go on.
   async #markRead() {
     const v = this.#view;
     if (v.marking || !(this.#root || this.#conversation.unread)) return;

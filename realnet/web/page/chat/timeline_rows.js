@@ -10,7 +10,10 @@ import { describeRow, isMine } from './row.js';
 
 /**
  * describeRows has a text for the line between a thread's root and its replies.
- * @param {Conversation} c @param {number} root @param {View} view @param {(m: Message) => {quoted?: Message, linked: Message[]}} referredBy
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {View} view
+ * @param {(m: Message) => {quoted?: Message, linked: Message[]}} referredBy
  */
 export function describeRows(c, root, { readUpTo, runs, span: { messages, from } }, referredBy) {
   const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));
@@ -28,7 +31,12 @@ export function describeRows(c, root, { readUpTo, runs, span: { messages, from }
   });
 }
 
-/** describeBeginning says why nothing comes before the first message. @param {Conversation} c @param {number} root @returns {[title: string, text: string]} */
+/**
+ * describeBeginning says why nothing comes before the first message.
+ * @param {Conversation} c
+ * @param {number} root
+ * @returns {[title: string, text: string]}
+ */
 export function describeBeginning(c, root) {
   const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
   if (c.erased >= (root || c.first - 1 || 1))

@@ -38,7 +38,8 @@ on('composing', (line, c, root) => {
   tellScreen();
 });
 
-// The server sends typists only of the conversations in sight, and lets the reactions of others wait for the next frame.
+// The server sends typists only of the conversations in sight, and lets the reactions of others wait for
+// the next frame.
 function tellScreen() {
   if (state.online)
     send({ screen: { conversations: document.hidden ? [] : [...lines.values()].map((place) => parseInt(place)) } });

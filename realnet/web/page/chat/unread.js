@@ -1,11 +1,18 @@
-// What the page knows of unread messages beyond their number. Servers also count those that have lost their text, and their count of
-// mentions ignores the marks of threads. The feed tells most of the rest, and update asks for what is missing.
+// What the page knows of unread messages beyond their number. Servers also count those that have lost their text, and
+// their count of mentions ignores the marks of threads. The feed tells most of the rest, and update asks for what is
+// missing.
 
 /** @import { Facts } from './signs.js' */
 /** @import { ask as Ask } from '../net/connection.js' */
 
-/** @typedef {{seq: number, hasText: boolean, inBoth: boolean}} Known a message of somebody else. inBoth: its thread and its conversation show it */
-/** @typedef {{known: Map<number, Known>, from: number, to: number}} Stream a conversation or a thread. The numbers after from, up to to, were fetched */
+/**
+ * @typedef {{seq: number, hasText: boolean, inBoth: boolean}} Known
+ *   a message of somebody else. inBoth: its thread and its conversation show it
+ */
+/**
+ * @typedef {{known: Map<number, Known>, from: number, to: number}} Stream
+ *   a conversation or a thread. The numbers after from, up to to, were fetched
+ */
 /** @typedef {{read: number, unread: number}} Mark as the servers have it */
 /** @typedef {Pick<Received.Message, 'conversation' | 'seq' | 'index' | 'replyTo' | 'placement'>} Mention */
 
@@ -18,7 +25,11 @@ const MENTION_PAGES = 5;
 /** @param {number} conversation @param {number} root */
 export const streamKey = (conversation, root) => `${conversation}/${root}`;
 
-/** markOf leaves out the replies that only threads show. A server of version 0.2 knows of none. @param {Received.Summary} c @returns {Mark} */
+/**
+ * markOf leaves out the replies that only threads show. A server of version 0.2 knows of none.
+ * @param {Received.Summary} c
+ * @returns {Mark}
+ */
 export const markOf = (c) => ({ read: Math.max(c.read, c.first - 1), unread: c.unread - (c.unreadReplies || 0) });
 
 /** countsAll is false where only mentions count. @param {import('./conversations.js').Alerts} alerts */
@@ -69,8 +80,11 @@ export class Unread {
   }
 
   /**
-   * count says how many messages wait behind a mark in c, or in its thread root. It lists those of them that the page knows.
-   * @param {Received.Summary} c @param {number} root @param {Mark} mark
+   * count says how many messages wait behind a mark in c, or in its thread root.
+   * It lists those of them that the page knows.
+   * @param {Received.Summary} c
+   * @param {number} root
+   * @param {Mark} mark
    */
   count(c, root, { read, unread }) {
     const known = unread ? [...this.#stream(c.id, root).known.values()].filter((m) => m.seq > read) : [];
@@ -78,7 +92,11 @@ export class Unread {
     return { n: Math.max(unread - known.length, 0) + waiting.length, waiting, known: known.length };
   }
 
-  /** update asks one question after the other, so that a page with many conversations does not crowd its server. @param {Facts} facts @param {typeof Ask} ask */
+  /**
+   * update asks one question after the other, so that a page with many conversations does not crowd its server.
+   * @param {Facts} facts
+   * @param {typeof Ask} ask
+   */
   async update(facts, ask) {
     const byID = new Map(facts.conversations.map((c) => [c.id, c]));
     for (const key of this.#streams.keys())
@@ -92,7 +110,14 @@ export class Unread {
     }
   }
 
-  /** @param {Received.Summary} c @param {number} root @param {Mark} mark @param {number} last @param {number} me @param {typeof Ask} ask */
+  /**
+   * @param {Received.Summary} c
+   * @param {number} root
+   * @param {Mark} mark
+   * @param {number} last
+   * @param {number} me
+   * @param {typeof Ask} ask
+   */
   async #fetch(c, root, mark, last, me, ask) {
     const stream = this.#stream(c.id, root);
     for (const seq of stream.known.keys()) if (seq <= mark.read) stream.known.delete(seq);

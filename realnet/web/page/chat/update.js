@@ -1,9 +1,11 @@
 // Keeps the page's files for worker.js, and moves this tab to the version that its server has.
 //
-// During a rolling upgrade one address may answer with two versions. A tab stays with its own while that is among the answers.
+// During a rolling upgrade one address may answer with two versions.
+// A tab stays with its own while that is among the answers.
 //
-// Each check costs a server a TLS handshake, so a tab checks rarely. A server gets a new version only by a restart, which ends the
-// tab's socket. The other servers may be upgraded later and unnoticed, so the checks go on after that, with pauses that double.
+// Each check costs a server a TLS handshake, so a tab checks rarely. A server gets a new version only by a restart,
+// which ends the tab's socket. The other servers may be upgraded later and unnoticed, so the checks go on after that,
+// with pauses that double.
 
 import { firstScreen, on, sleep, state } from '../lib/state.js';
 import { unsentTexts } from '../net/sender.js';
@@ -44,15 +46,18 @@ const earlierVersions = () => ['', ...(localStorage.getItem('earlier versions')?
 /** @param {Response | undefined} index */
 const versionOf = async (index) => (await index?.text())?.match(/data-version="(\w+)"/)?.[1];
 
-// keepWorker also fetches a worker of another version. A browser looks for one only when a page loads, and may then reach an old server.
+// keepWorker also fetches a worker of another version.
+// A browser looks for one only when a page loads, and may then reach an old server.
 async function keepWorker() {
   const registration = await workers?.register(policy.createScriptURL(WORKER));
   if (registration?.active) await registration.update().catch(() => {}); // the next check asks again
 }
 
 /**
- * keep makes a version the one that the next load gets. index.html is written last, so a half-kept version is never used.
- * @param {Page} page @param {boolean} replace also if another version is kept
+ * keep makes a version the one that the next load gets.
+ * index.html is written last, so a half-kept version is never used.
+ * @param {Page} page
+ * @param {boolean} replace also if another version is kept
  */
 async function keep(page, replace) {
   const cache = workers && (await caches.open(Start.CACHE).catch(() => null));
@@ -78,8 +83,8 @@ async function keep(page, replace) {
   await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {});
 }
 
-// forget is for a server of 0.2, whose page would never replace the kept one. A proxy's own page looks the same, so a worker that may
-// have a subscription stays: that would end with it. Without kept files it passes every request on.
+// forget is for a server of 0.2, whose page would never replace the kept one. A proxy's own page looks the same, so a
+// worker that may have a subscription stays: that would end with it. Without kept files it passes every request on.
 async function forget() {
   if (!workers) return;
   await caches.delete(Start.CACHE);
@@ -110,7 +115,8 @@ async function check(opened) {
   return true;
 }
 
-// isQuiet says whether a reload would take nothing from the user. Drafts and pending texts are stored, but an upload would begin again.
+// isQuiet says whether a reload would take nothing from the user.
+// Drafts and pending texts are stored, but an upload would begin again.
 function isQuiet() {
   if (location.pathname === '/signin' && !location.search) return false; // the provider's answer is only in memory
   const idleMs = performance.now() - lastInput;

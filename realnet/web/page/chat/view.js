@@ -1,4 +1,5 @@
-// What a timeline knows of the messages that it shows. It gets a new View whenever its span jumps, and drops the answers for an earlier one.
+// What a timeline knows of the messages that it shows.
+// It gets a new View whenever its span jumps, and drops the answers for an earlier one.
 
 /** @import { Message } from './conversations.js' */
 /** @import { Place } from './places.js' */
@@ -32,7 +33,10 @@ export class View {
     return edit && edit.edited > m.edited ? edit : m;
   }
 
-  /** fold keeps only the last of an author's messages in a row that were erased, or removed by one person. Threads stay. @param {Message[]} messages */
+  /**
+   * fold keeps only the last of an author's messages in a row that were erased, or removed by one person. Threads stay.
+   * @param {Message[]} messages
+   */
   fold(messages) {
     const keys = messages.map(
       (m) => (m.authorErased || m.removedBy) && !activityOf(m).replies && `${m.author} ${m.removedBy}`,

@@ -1,4 +1,5 @@
-// Gathers the facts for signsOf, and keeps its last result. Whatever shows a sign reads it here, after the event counted.
+// Gathers the facts for signsOf, and keeps its last result.
+// Whatever shows a sign reads it here, after the event counted.
 
 /** @import { Facts, Followed, Sign } from './signs.js' */
 import { emit, knowsLevel7, on, sleep, state } from '../lib/state.js';
@@ -141,7 +142,8 @@ function askAgain() {
   recountSoon();
 }
 
-// A reply that was read in its thread may be all that is unread in its conversation. Then that mark moves too, for the other devices.
+// A reply that was read in its thread may be all that is unread in its conversation.
+// Then that mark moves too, for the other devices.
 on('seen', (replies) => {
   const c = signs.conversations.get(replies[0].conversation)?.c;
   const fresh = replies.filter((m) => c && m.seq > c.read && m.author !== state.me.uid);

@@ -1,9 +1,13 @@
-// Back closes a dialog, and the phone's list of conversations. Each of these layers gets an entry in the browser's history.
+// Back closes a dialog, and the phone's list of conversations.
+// Each of these layers gets an entry in the browser's history.
 //
-// A layer that is closed in another way leaves its entry, because history.back() would race with the user's next step. The next
-// layer uses such an entry again, and Back and Forward pass through it.
+// A layer that is closed in another way leaves its entry, because history.back() would race with the user's next step.
+// The next layer uses such an entry again, and Back and Forward pass through it.
 
-/** @typedef {{stack?: number, depth?: number}} Entry what history.state holds: a conversation's own entry has depth 0, those above it the same stack */
+/**
+ * @typedef {{stack?: number, depth?: number}} Entry what history.state holds: a conversation's own entry has depth 0,
+ *   those above it the same stack
+ */
 
 /** @type {Entry} the one that was current before the last move */
 let entry = history.state ?? {};

@@ -14,7 +14,8 @@ const removed = new DocumentFragment();
 /** $ is an element of index.html. @param {string} id */
 export const $ = (id) => /** @type {HTMLElement} */ (document.getElementById(id) ?? removed.getElementById(id));
 
-// removeAccountFromDocument is for a page that was signed out. Timers and late answers still find their elements, but outside the document.
+// removeAccountFromDocument is for a page that was signed out.
+// Timers and late answers still find their elements, but outside the document.
 export function removeAccountFromDocument() {
   for (const open of document.querySelectorAll('dialog')) open.close();
   fill($('dialog'));
@@ -41,7 +42,8 @@ export function el(kind, first, ...children) {
 }
 
 /**
- * contained takes out what could end a text's isolation, and turn its neighbours around: direction controls, and ends of paragraphs.
+ * contained takes out what could end a text's isolation, and turn its neighbours around: direction controls, and ends
+ * of paragraphs.
  * @param {string} text
  */
 const contained = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, '').replace(/[\p{Cc}\u2029]/gu, ' ');
@@ -71,8 +73,13 @@ function nodesOf(child, nodes = []) {
 const keyOfNode = new WeakMap();
 
 /**
- * reconcile shows items as the children of parent. A child whose key is unchanged stays, and with it focus and selection.
- * @template T @param {Element} parent @param {T[]} items @param {(item: T) => string} keyOf @param {(item: T) => Element} render
+ * reconcile shows items as the children of parent.
+ * A child whose key is unchanged stays, and with it focus and selection.
+ * @template T
+ * @param {Element} parent
+ * @param {T[]} items
+ * @param {(item: T) => string} keyOf
+ * @param {(item: T) => Element} render
  */
 export function reconcile(parent, items, keyOf, render) {
   const keys = items.map(keyOf);
@@ -95,7 +102,10 @@ export function reconcile(parent, items, keyOf, render) {
   if (refocus && !parent.contains(document.activeElement)) refocus();
 }
 
-/** focusKeeper gives a function that returns the focus to its element after that was drawn again, or else to the nearest one around it. */
+/**
+ * focusKeeper gives a function that returns the focus to its element after that was drawn again, or else to the nearest
+ * one around it.
+ */
 export function focusKeeper() {
   /** @type {string[]} */
   const ids = [];
@@ -154,7 +164,11 @@ export function checkbox(label, name, properties = {}) {
   return el('label.check', el('input', { type: 'checkbox', name, ...properties }), label);
 }
 
-/** typeInto replaces a part of a field's text, at first the selected one, so that the user can undo it. @param {HTMLTextAreaElement} input @param {string} text */
+/**
+ * typeInto replaces a part of a field's text, at first the selected one, so that the user can undo it.
+ * @param {HTMLTextAreaElement} input
+ * @param {string} text
+ */
 export function typeInto(input, text, start = input.selectionStart, end = input.selectionEnd) {
   input.focus();
   input.setSelectionRange(start, end);
@@ -213,8 +227,8 @@ export function placeDialog(from) {
 export const closeDialog = () => theDialog().close();
 
 /**
- * thisDialog gives a function that says whether the present dialog is still shown, or still none. What has waited for a server asks
- * it before it shows anything: the user may be writing by then.
+ * thisDialog gives a function that says whether the present dialog is still shown, or still none.
+ * What has waited for a server asks it before it shows anything: the user may be writing by then.
  */
 export function thisDialog() {
   if (!theDialog().open) return () => !theDialog().open;
@@ -223,8 +237,10 @@ export function thisDialog() {
 }
 
 /**
- * load fills a part of the present dialog with what a server has to be asked for. If that fails, the user can try again.
- * @param {HTMLElement} part @param {() => Promise<Child>} render
+ * load fills a part of the present dialog with what a server has to be asked for.
+ * If that fails, the user can try again.
+ * @param {HTMLElement} part
+ * @param {() => Promise<Child>} render
  */
 export async function load(part, render) {
   const isShown = thisDialog();
@@ -250,7 +266,11 @@ export const textFields = (parent) => [...parent.querySelectorAll('input')].filt
 
 /**
  * formDialog is a dialog that closes when its form has succeeded.
- * @param {string} title @param {Child} fields @param {string} label @param {(values: Values) => unknown} submit @param {Classes} [style]
+ * @param {string} title
+ * @param {Child} fields
+ * @param {string} label
+ * @param {(values: Values) => unknown} submit
+ * @param {Classes} [style]
  */
 export function formDialog(title, fields, label, submit, style) {
   const node = form(

@@ -1,4 +1,5 @@
-// Taps and keys that reach a control which the user did not mean. They are dropped here, before any part of the page sees them.
+// Taps and keys that reach a control which the user did not mean.
+// They are dropped here, before any part of the page sees them.
 
 const DOUBLE_MS = 500;
 const FINGER_PX = 30;

@@ -30,25 +30,31 @@ export const state = {
  * @property {[why: string]} offline
  * @property {[code: string, by?: string]} ended the device is signed out
  * @property {[]} wentBack the cluster lacks something that this tab has shown
- * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while the page was away
+ * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while
+ *   the page was away
  * @property {[summary: Received.Summary, index: number]} summary a server tells how a conversation stands
  * @property {[c: Conversation]} changed the page has taken a new summary of c
  * @property {[]} listed the summaries are fresh: at the start, and after a time offline
  * @property {[]} reconnected the same, while a conversation is open
  * @property {[box: Box]} outbox
- * @property {[change: Received.ActivityChange]} activity of a message. Changes made while the page was offline are not pushed
+ * @property {[change: Received.ActivityChange]} activity
+ *   of a message. Changes made while the page was offline are not pushed
  * @property {[typist: Received.Typist]} typist somebody else is typing
- * @property {[line: HTMLElement, c: Conversation, root: number]} composing the composer above line now writes to c, or to its thread root
+ * @property {[line: HTMLElement, c: Conversation, root: number]} composing
+ *   the composer above line now writes to c, or to its thread root
  * @property {[c: Conversation, root: number]} typed the user has changed the text of a new message
  * @property {[replies: Received.Message[]]} seen the user has seen these replies in threads for the first time
  * @property {[]} counted the signs of what waits were decided anew
  * @property {[]} chosen a choice of chat/choices.js may have changed
  * @property {[]} drafted a draft was begun, or has ended
- * @property {[]} notifyChanged the settings for notifications, the device's subscription or the account's choices are others now
+ * @property {[]} notifyChanged the settings for notifications, the device's subscription or the account's
+ *   choices are others now
  * @property {[]} upgraded another feature level is in force
  * @property {[]} renamed the team has another name
- * @property {[]} erasing a server has erased something in bulk, or a retention has changed. parts/erasure/erasure.js asks what
- * @property {[isErased: IsErased, accounts: boolean]} erased whoever has copies of these messages drops them. accounts: reactions have gone too
+ * @property {[]} erasing a server has erased something in bulk, or a retention has changed.
+ *   parts/erasure/erasure.js asks what
+ * @property {[isErased: IsErased, accounts: boolean]} erased
+ *   whoever has copies of these messages drops them. accounts: reactions have gone too
  * @property {[]} opened state.open or state.thread names another conversation or thread
  */
 
@@ -144,20 +150,26 @@ on('online', () => {
 /** @param {{name: string}} conversation */
 export const isRoom = (conversation) => conversation.name.startsWith('#');
 
-/** isGroup goes by the name, which lists the members. No other name has a comma. @param {{name: string}} conversation */
+/**
+ * isGroup goes by the name, which lists the members. No other name has a comma.
+ * @param {{name: string}} conversation
+ */
 export const isGroup = (conversation) => conversation.name.includes(',');
 
 // teamName is the setting team-name, or else the cluster's name. "home" is only the default of parleyd init.
 export const teamName = () =>
   state.hello.policy.teamName?.trim() || (state.hello.clusterName === 'home' ? 'Parley' : state.hello.clusterName);
 
-// knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles, groups, threads, typing.
+// knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles,
+// groups, threads, typing.
 export const knowsLevel7 = () => state.hello.level >= 7;
 
-// hasLevel8 says whether the rules of feature level 8 are in force. Until then, the page offers nothing that needs them.
+// hasLevel8 says whether the rules of feature level 8 are in force.
+// Until then, the page offers nothing that needs them.
 export const hasLevel8 = () => state.hello.levelInForce >= 8;
 
-// hasBroadcasts says whether @channel, @here and quoted replies mention anybody. It is not enough that the server knows their level.
+// hasBroadcasts says whether @channel, @here and quoted replies mention anybody.
+// It is not enough that the server knows their level.
 export const hasBroadcasts = () => state.hello.levelInForce >= 7;
 
 // hasErasure says whether the cluster erases, and so offers reports, removals and retention.
@@ -169,5 +181,6 @@ export const position = () => ({ epoch: state.hello.epoch, index: state.index, c
 /** @type {(ms: number) => Promise<void>} */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// firstScreen is for work that can wait until the first messages show. It waits no longer than 1.5 s, because they may never come.
+// firstScreen is for work that can wait until the first messages show.
+// It waits no longer than 1.5 s, because they may never come.
 export const firstScreen = Promise.race([new Promise((done) => on('drawn', () => done(null))), sleep(1500)]);

@@ -4,7 +4,11 @@ const REST_MS = 150;
 
 export const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
 
-/** watchFlicks gives a function that says whether a finger holds a list, or has left it moving. Setting scrollTop then stops it on iOS, or is lost. @param {HTMLElement} list */
+/**
+ * watchFlicks gives a function that says whether a finger holds a list, or has left it moving.
+ * Setting scrollTop then stops it on iOS, or is lost.
+ * @param {HTMLElement} list
+ */
 export function watchFlicks(list) {
   let isHeld = false;
   let movedAt = -Infinity;
@@ -14,8 +18,8 @@ export function watchFlicks(list) {
   list.addEventListener('scroll', () => {
     movedAt = performance.now();
   });
-  // eslint-disable-next-line safari/scripts -- Safari on iOS has it
   list.addEventListener(
+    // eslint-disable-next-line safari/scripts -- Safari on iOS has it
     'touchstart',
     ({ target }) => {
       isHeld = true;
@@ -27,7 +31,8 @@ export function watchFlicks(list) {
   return () => isHeld || (isTouchScreen() && performance.now() - movedAt < REST_MS);
 }
 
-// On iOS the keyboard covers the page, and pushes its top off the screen. The page keeps clear of both parts as it does of a notch.
+// On iOS the keyboard covers the page, and pushes its top off the screen.
+// The page keeps clear of both parts as it does of a notch.
 function avoidKeyboard() {
   const { height = innerHeight, scale = 1 } = visualViewport ?? {};
   const covered = document.body.offsetHeight - height;

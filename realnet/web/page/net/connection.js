@@ -11,7 +11,10 @@ import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from '
 export { isSignedOut };
 export { request } from './servers.js';
 
-/** @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[], address: string}>} Frame package web adds the last three */
+/**
+ * @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[], address:
+ *   string}>} Frame package web adds the last three
+ */
 
 /**
  * @typedef {object} Answers the field of a reply that answers each query
@@ -45,7 +48,8 @@ export { request } from './servers.js';
 const ANSWER_MS = 20000;
 // so long askNow repeats a query that a server cannot answer yet
 const ACTION_MS = 3000;
-// Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
+// Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement
+// costs a server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
 // A hidden page that has lost its socket comes back within this time, so that those which people look at come first.
@@ -59,7 +63,8 @@ const OLDER = /** @type {Received.Reply} */ ({
   why: 'Threads work once this server is upgraded.',
 });
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
-// The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
+// The newest feature level whose events the page knows.
+// A page that is open during an upgrade gets later ones as messages.
 export const LEVEL = 8;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
@@ -165,7 +170,8 @@ function checkSocket() {
   keepWatch();
 }
 
-// reconnect first asks who is signed in: a script cannot see why a WebSocket is refused. A suspected socket stays open meanwhile.
+// reconnect first asks who is signed in: a script cannot see why a WebSocket is refused.
+// A suspected socket stays open meanwhile.
 async function reconnect() {
   if (search || over) return;
   search = new AbortController();
@@ -227,7 +233,8 @@ export function check() {
   else if (watch?.phase === 'well') checkSocket();
 }
 
-// identify has a majority confirm the device, and what this tab has shown. It gives nothing if the socket is of no more use.
+// identify has a majority confirm the device, and what this tab has shown.
+// It gives nothing if the socket is of no more use.
 async function identify() {
   const { connection } = state;
   const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
@@ -247,7 +254,8 @@ async function attach() {
   if (who) askForFeed(who);
 }
 
-// attachAtOnce is for a page that has shown nothing yet. It sends its first questions together, but uses no answer before that of identify.
+// attachAtOnce is for a page that has shown nothing yet.
+// It sends its first questions together, but uses no answer before that of identify.
 // A server that is behind may refuse the feed. The next connection then takes one step after the other.
 async function attachAtOnce() {
   const frames = (held = /** @type {Frame[]} */ ([]));
@@ -404,9 +412,11 @@ export function call(fields) {
 export const ask = (query) => repeat(query, () => true);
 
 /**
- * askNow is for what the user has just asked for: a late answer would come as a surprise. While the page is offline, it throws a
- * Refusal of E_OFFLINE at once.
- * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
+ * askNow is for what the user has just asked for: a late answer would come as a surprise.
+ * While the page is offline, it throws a Refusal of E_OFFLINE at once.
+ * @template {keyof Answers} Q
+ * @param {Pick<Sent.CallWhat, Q>} query
+ * @returns {Promise<AnswerTo<Q>>}
  */
 export function askNow(query) {
   if (!state.online) return Promise.reject(new Refusal('E_OFFLINE'));
@@ -414,7 +424,10 @@ export function askNow(query) {
   return repeat(query, () => state.online && performance.now() < until);
 }
 
-/** @type {Map<string, Promise<boolean>>} the answers of hasSurvived. They stay true to the end, as a restore or a rollback loads the page anew */
+/**
+ * @type {Map<string, Promise<boolean>>} the answers of hasSurvived.
+ *   They stay true to the end, as a restore or a rollback loads the page anew
+ */
 const survivors = new Map();
 
 /** @param {Anchor} at */
@@ -422,8 +435,8 @@ export const survivalQuery = ({ epoch, index, check }) =>
   /** @type {{whoami: {}}} */ ({ whoami: {}, epoch, anchor: index, check });
 
 /**
- * hasSurvived says whether the cluster still has its log up to a position. If not, the ids and numbers that the page knew there may
- * have gone to other conversations and messages.
+ * hasSurvived says whether the cluster still has its log up to a position.
+ * If not, the ids and numbers that the page knew there may have gone to other conversations and messages.
  * @param {Anchor} at
  */
 export async function hasSurvived(at) {
@@ -443,7 +456,12 @@ export async function hasSurvived(at) {
   return answer;
 }
 
-/** @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @param {() => boolean} goOn @returns {Promise<AnswerTo<Q>>} */
+/**
+ * @template {keyof Answers} Q
+ * @param {Pick<Sent.CallWhat, Q>} query
+ * @param {() => boolean} goOn
+ * @returns {Promise<AnswerTo<Q>>}
+ */
 async function repeat(query, goOn) {
   for (;;) {
     const reply = state.online ? await callOrTake(/** @type {Sent.Call} */ (query)) : LOST;

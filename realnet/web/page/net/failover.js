@@ -1,9 +1,12 @@
 // The rules by which a page notices that its server has failed, and chooses the next one.
 //
-// Like outbox.js, this file does no I/O and reads no clock. Each function takes plain data and the time in milliseconds.
-// connection.js and servers.js run it in a browser, sim/weboutbox with simulated servers. It imports nothing, because goja cannot.
+// Like outbox.js, this file does no I/O and reads no clock.
+// Each function takes plain data and the time in milliseconds.
+// connection.js and servers.js run it in a browser, sim/weboutbox with simulated servers.
+// It imports nothing, because goja cannot.
 
-// ---- Watching the socket. A silent server is only suspected at first: the socket stays open during the search for another one.
+// ---- Watching the socket. A silent server is only suspected at first: the socket stays open during the
+// search for another one.
 
 const BUSY_MS = 400; // a server that has an open call, and says nothing for so long, gets a probe
 const VISIBLE_MS = 2000; // between probes otherwise
@@ -17,10 +20,15 @@ const MAX_STRIKES = 4;
 
 /**
  * newWatch is for a socket that begins to open. tripMs is how long its server took to answer the search.
- * @param {number} now @param {number} tripMs @param {{strikes: number, phase: string} | null} last that of the socket before
+ * @param {number} now
+ * @param {number} tripMs
+ * @param {{strikes: number, phase: string} | null} last that of the socket before
  */
 export function newWatch(now, tripMs, last) {
-  /** @type {number} sockets in a row that were left while silent. Each doubles the patience, so a long frame gets through a slow line */
+  /**
+   * @type {number} sockets in a row that were left while silent.
+   *   Each doubles the patience, so a long frame gets through a slow line
+   */
   const strikes = last ? Math.min(last.strikes + Number(last.phase === 'suspected'), MAX_STRIKES) : 0;
   return {
     phase: /** @type {'opening' | 'well' | 'probed' | 'suspected'} */ ('opening'),
@@ -66,7 +74,8 @@ export function probeAnswered(watch, now, code, busy) {
 
 /**
  * watchDue is when to call watchStep.
- * @param {Watch} watch @param {{busySince: number, visible: boolean}} page busySince: of the oldest open call, or Infinity
+ * @param {Watch} watch
+ * @param {{busySince: number, visible: boolean}} page busySince: of the oldest open call, or Infinity
  */
 export function watchDue(watch, { busySince, visible }) {
   const patience = (/** @type {number} */ trips) => (PATIENCE_MS + trips * watch.tripMs) * 2 ** watch.strikes;
@@ -91,7 +100,8 @@ export function watchStep(watch, now) {
   return 'probe';
 }
 
-// ---- What the browser remembers. Each host has a cookie of its own, and a host that was unreachable may have an outdated one.
+// ---- What the browser remembers.
+// Each host has a cookie of its own, and a host that was unreachable may have an outdated one.
 
 /**
  * @typedef {object} Memory
@@ -99,7 +109,10 @@ export function watchStep(watch, now) {
  * @property {string} device the one that is signed in; empty: none is
  * @property {string[]} outdated the hosts whose cookie is not known to be that of device
  */
-/** @typedef {{code: string, ready?: boolean, device?: string, servers?: string[]}} Answer version 0.2 says neither ready nor servers */
+/**
+ * @typedef {{code: string, ready?: boolean, device?: string, servers?: string[]}} Answer
+ *   version 0.2 says neither ready nor servers
+ */
 
 /** @param {string} address */
 export const hostOf = (address) => address.replace(/:\d+$/, '');
@@ -121,8 +134,12 @@ export function setDevice(memory, home, address, device) {
 
 /**
  * standby is a server to connect to without a search, after one has closed a working socket. All its pages come at once
- * then, and a search would cost each of them several handshakes. If the socket is refused there, the page searches after all.
- * @param {Memory} memory @param {string} failed its own address @param {number} chance from 0 to below 1 @returns {string | undefined}
+ * then, and a search would cost each of them several handshakes.
+ * If the socket is refused there, the page searches after all.
+ * @param {Memory} memory
+ * @param {string} failed its own address
+ * @param {number} chance from 0 to below 1
+ * @returns {string | undefined}
  */
 export function standby({ servers, outdated }, failed, chance) {
   const others = servers.filter((address) => address !== failed && !outdated.includes(hostOf(address)));
@@ -155,7 +172,12 @@ const GIVE_UP_MS = 10000;
 /**
  * newSearch prefers the current server, unless the page is leaving it. Then a shared name comes last, because the next
  * connection to it may reach the server that has failed.
- * @template {Answer} A @param {Memory} memory @param {string} home @param {string} current @param {boolean} leaving @param {number} now
+ * @template {Answer} A
+ * @param {Memory} memory
+ * @param {string} home
+ * @param {string} current
+ * @param {boolean} leaving
+ * @param {number} now
  * @returns {Search<A>}
  */
 export function newSearch(memory, home, current, leaving, now) {
@@ -184,7 +206,12 @@ export function toAsk(search, now) {
 
 /**
  * answered takes the answer to a request that left at the time asked; null: it has failed.
- * @template {Answer} A @param {Search<A>} search @param {string} address @param {A | null} answer @param {number} asked @param {number} now
+ * @template {Answer} A
+ * @param {Search<A>} search
+ * @param {string} address
+ * @param {A | null} answer
+ * @param {number} asked
+ * @param {number} now
  */
 export function answered(search, address, answer, asked, now) {
   for (const c of search.all)

@@ -1,8 +1,9 @@
 // The rules that make a command of the page take effect exactly once.
 //
-// This file does no I/O and reads no clock. Each function changes a box, which is plain data. The caller reads the box, calls one
-// function and writes the box back in one transaction, and acts on the result only when that is committed. So any number of tabs
-// can share a box, and any of them can die at any time. sender.js does so with IndexedDB, sim/weboutbox with simulated tabs.
+// This file does no I/O and reads no clock. Each function changes a box, which is plain data. The caller reads the box,
+// calls one function and writes the box back in one transaction, and acts on the result only when that is committed. So
+// any number of tabs can share a box, and any of them can die at any time. sender.js does so with IndexedDB,
+// sim/weboutbox with simulated tabs.
 //
 // It is a classic script because goja, which runs it in the simulator, has no modules.
 /* exported Outbox */
@@ -13,8 +14,14 @@
 /** @typedef {Position & {check?: number}} Anchor a position with the server's check of the log up to there */
 /** @typedef {Anchor & {device: string, connection: string, ancestors: Received.Ancestor[]}} Session */
 /** @typedef {Position & {instead?: Command, lost?: boolean}} About */
-/** @typedef {{to?: string, conversation?: number, root?: number, at?: Anchor}} Address a conversation by name and id, and a thread, as they were at a position */
-/** @typedef {{id: string, name: string, size: number, type: string}} Attached a file that the user has chosen. The browser keeps its bytes under id */
+/**
+ * @typedef {{to?: string, conversation?: number, root?: number, at?: Anchor}} Address
+ *   a conversation by name and id, and a thread, as they were at a position
+ */
+/**
+ * @typedef {{id: string, name: string, size: number, type: string}} Attached
+ *   a file that the user has chosen. The browser keeps its bytes under id
+ */
 /**
  * @typedef {object} WithFiles what a message with files has besides
  * @property {Attached[]} [files]
@@ -24,9 +31,24 @@
  * @property {string} [history] in which its files got their ids, as Outbox.historyOf names it
  * @property {string} [why] an upload has failed
  */
-/** @typedef {Address & WithFiles & {id: string, command?: Command, text?: string, secret?: boolean, about?: About | null, code?: string}} NewLine */
-/** @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line its first attempt sets after */
-/** @typedef {Line & Anchor & {seq?: number}} Receipt seq: the number of its message in conversation. Earlier versions have not noted it */
+/**
+ * @typedef {Address & WithFiles & {
+ *   id: string,
+ *   command?: Command,
+ *   text?: string,
+ *   secret?: boolean,
+ *   about?: About | null,
+ *   code?: string,
+ * }} NewLine
+ */
+/**
+ * @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line
+ *   its first attempt sets after
+ */
+/**
+ * @typedef {Line & Anchor & {seq?: number}} Receipt seq: the number of its message in conversation.
+ *   Earlier versions have not noted it
+ */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
 /** @typedef {ReturnType<typeof Outbox.empty>} Box */
@@ -40,7 +62,8 @@ const Outbox = (() => {
   const MAX_TABS = 16;
   const CLOCK_SLACK_MS = 600000; // between a device and a server
 
-  // Repeating does not help against these. They are "not applied", which is not final, so the number is closed with a Void.
+  // Repeating does not help against these.
+  // They are "not applied", which is not final, so the number is closed with a Void.
   const HOPELESS = [
     'E_BAD_PASSWORD',
     'E_SHORT_PASSWORD',
@@ -75,9 +98,12 @@ const Outbox = (() => {
   }
 
   /**
-   * connected is called with each new connection. In session, epoch and ancestors are from a server's hello. index is the highest
-   * position in the log that the tab has heard of, and check came with it. No two connections have the same name.
-   * @param {Box} box @param {Session} session @param {number} now
+   * connected is called with each new connection. In session, epoch and ancestors are from a server's hello. index is
+   * the highest position in the log that the tab has heard of, and check came with it. No two connections have the same
+   * name.
+   * @param {Box} box
+   * @param {Session} session
+   * @param {number} now
    */
   function connected(box, session, now) {
     if (box.device !== session.device) {
@@ -95,8 +121,11 @@ const Outbox = (() => {
   }
 
   /**
-   * supersedes tells whether the cluster of an epoch has taken the place of the known one, by the rule of core/session/epoch.go.
-   * @param {number} epoch @param {{epoch: number, left?: number, falseEpoch?: boolean}} known @param {number} now
+   * supersedes tells whether the cluster of an epoch has taken the place of the known one, by the rule of
+   * core/session/epoch.go.
+   * @param {number} epoch
+   * @param {{epoch: number, left?: number, falseEpoch?: boolean}} known
+   * @param {number} now
    */
   function supersedes(epoch, known, now) {
     if (epoch <= 1 || epoch === known.epoch || epoch === known.left) return false;
@@ -115,9 +144,10 @@ const Outbox = (() => {
   }
 
   /**
-   * wentBack takes in that the cluster lacks the entry at index, and so all later ones. The box steps back to its last receipt before
-   * that. The probe shows this one next, until the cluster accepts one, or none is left.
-   * @param {Box} box @param {number} index
+   * wentBack takes in that the cluster lacks the entry at index, and so all later ones. The box steps back to its last
+   * receipt before that. The probe shows this one next, until the cluster accepts one, or none is left.
+   * @param {Box} box
+   * @param {number} index
    */
   function wentBack(box, index) {
     /** @param {Position} at */
@@ -168,8 +198,10 @@ const Outbox = (() => {
   }
 
   /**
-   * detach replaces a command about a message that the cluster has lost, as another message gets that number. It says whether it did.
-   * @param {Line} line @param {Session} session
+   * detach replaces a command about a message that the cluster has lost, as another message gets that number.
+   * It says whether it did.
+   * @param {Line} line
+   * @param {Session} session
    */
   function detach(line, session) {
     if (!line.about || (!line.about.lost && survived(line.about, session))) return false;
@@ -179,11 +211,15 @@ const Outbox = (() => {
   }
 
   /**
-   * add queues a line: {id, command, text, secret, about}. No id is used twice. A line with a text is kept if it fails. A secret one
-   * needs a password, which is never stored. about is {epoch, index, instead}: the position of the message that the command names,
-   * and a command that sends the text without it. A line with files is held until they are stored.
+   * add queues a line: {id, command, text, secret, about}. No id is used twice. A line with a text is kept if it fails.
+   * A secret one needs a password, which is never stored. about is {epoch, index, instead}: the position of the message
+   * that the command names, and a command that sends the text without it. A line with files is held until they are
+   * stored.
    * Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
-   * @param {Box} box @param {NewLine} line @param {number} now @returns {Settled[]}
+   * @param {Box} box
+   * @param {NewLine} line
+   * @param {number} now
+   * @returns {Settled[]}
    */
   function add(box, line, now) {
     (line.files ? box.held : box.lines).push(
@@ -221,7 +257,14 @@ const Outbox = (() => {
     return begin(box, session, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
   }
 
-  /** @param {Box} box @param {Session} session @param {number} now @param {string} id @param {Sent.Call} call @returns {Attempt} */
+  /**
+   * @param {Box} box
+   * @param {Session} session
+   * @param {number} now
+   * @param {string} id
+   * @param {Sent.Call} call
+   * @returns {Attempt}
+   */
   function begin(box, { connection }, now, id, call) {
     box.due = now + REPEAT_MS;
     const { index = 0, check = 0 } = box.anchor?.epoch === box.epoch ? box.anchor : {};
@@ -241,9 +284,11 @@ const Outbox = (() => {
   }
 
   /**
-   * rely goes before a line that names a message or a file. The tab has seen that, so the box must hear if the tab's position is lost.
+   * rely goes before a line that names a message or a file.
+   * The tab has seen that, so the box must hear if the tab's position is lost.
    * That position may be from after a rollback. So it must not replace an anchor that has yet to reveal the rollback.
-   * @param {Box} box @param {Anchor & {connection: string}} session
+   * @param {Box} box
+   * @param {Anchor & {connection: string}} session
    */
   function rely(box, session) {
     const { epoch, index, check } = session;
@@ -287,9 +332,13 @@ const Outbox = (() => {
   const isDecided = (reply) => reply.class === 'CLASS_APPLIED' || reply.class === 'CLASS_REJECTED';
 
   /**
-   * decided takes a final answer for the line's number. That number may have gone to a command of which this box knows nothing:
+   * decided takes a final answer for the line's number.
+   * That number may have gone to a command of which this box knows nothing:
    * the storage was lost, or the page is open under another port, with the same cookie and another box.
-   * @param {Box} box @param {Line} line @param {Attempt} sent @param {Received.Reply} reply
+   * @param {Box} box
+   * @param {Line} line
+   * @param {Attempt} sent
+   * @param {Received.Reply} reply
    */
   function decided(box, line, sent, reply) {
     const forgotten = reply.code === 'E_WINDOW';
@@ -300,8 +349,8 @@ const Outbox = (() => {
     box.waiting = '';
 
     if (sent.call.void) return [settle(box, forgotten || reused ? 'E_UNKNOWN' : line.givenUp)];
-    // Only its position shows that an answer is to an earlier command with the same text: a former leader that catches up by
-    // snapshot calls even a first attempt replayed.
+    // Only its position shows that an answer is to an earlier command with the same text: a former leader that catches
+    // up by snapshot calls even a first attempt replayed.
     const earlier = reply.replayed && reply.index <= line.after;
     if (reused || earlier || (forgotten && line.tries === 1)) {
       line.dseq = line.tries = 0;
@@ -313,8 +362,11 @@ const Outbox = (() => {
   }
 
   /**
-   * probed takes the next free number. If the cluster has lost entries, a line beyond it cannot have been applied, and is numbered anew.
-   * @param {Box} box @param {Received.Reply} reply @param {number} now
+   * probed takes the next free number.
+   * If the cluster has lost entries, a line beyond it cannot have been applied, and is numbered anew.
+   * @param {Box} box
+   * @param {Received.Reply} reply
+   * @param {number} now
    */
   function probed(box, reply, now) {
     if (reply.code !== 'E_SEQ_GAP') return later(box, reply, now);
@@ -413,9 +465,11 @@ const Outbox = (() => {
   }
 
   /**
-   * rename gives a text the new name of its room, as the owner may free the old one. A command that has a number stays as it is: the
-   * cluster may have applied it, and would take a changed one for another command.
-   * @param {Box} box @param {string} id @param {string} name
+   * rename gives a text the new name of its room, as the owner may free the old one. A command that has a number stays
+   * as it is: the cluster may have applied it, and would take a changed one for another command.
+   * @param {Box} box
+   * @param {string} id
+   * @param {string} name
    */
   function rename(box, id, name) {
     for (const line of [...box.lines.filter((l) => l.dseq === 0), ...box.held, ...box.failed]) {

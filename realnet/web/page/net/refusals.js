@@ -8,7 +8,8 @@ export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - bet
 /** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs' | 'result'>>} Details */
 
 /**
- * needsUpgrade says that an error comes from a call which the servers do not know yet. Version 0.2 takes such a call for a damaged one.
+ * needsUpgrade says that an error comes from a call which the servers do not know yet.
+ * Version 0.2 takes such a call for a damaged one.
  * @param {unknown} error
  */
 export const needsUpgrade = (error) =>

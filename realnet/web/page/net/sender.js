@@ -7,7 +7,8 @@ import { Refusal } from './refusals.js';
 
 const OPEN_MS = 15000;
 
-// After a time in the background, iOS may give a page no database until it loads anew. An installed page has no button for that.
+// After a time in the background, iOS may give a page no database until it loads anew.
+// An installed page has no button for that.
 const reloadOffer = el(
   'div.absent.storage',
   { role: 'alert' },
@@ -15,8 +16,14 @@ const reloadOffer = el(
   button('Reload', () => location.reload()),
 );
 const tabs = new BroadcastChannel('outbox');
-/** @typedef {Pick<Sent.Call, 'password' | 'newPassword' | 'way' | 'proof'>} Passwords and other proofs, which are never stored */
-/** @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>} this tab's commands, by line */
+/**
+ * @typedef {Pick<Sent.Call, 'password' | 'newPassword' | 'way' | 'proof'>} Passwords
+ *   and other proofs, which are never stored
+ */
+/**
+ * @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>}
+ *   this tab's commands, by line
+ */
 const waiting = new Map();
 /** @type {Promise<IDBDatabase> | null} */
 let database = null;
@@ -163,7 +170,10 @@ export const post = (line) => add({ ...line, id: crypto.randomUUID(), at: positi
 
 /**
  * run gives a command's reply, or throws its Refusal.
- * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about] @returns {Promise<Received.Reply>}
+ * @param {Command} command
+ * @param {Passwords | null} [passwords]
+ * @param {About} [about]
+ * @returns {Promise<Received.Reply>}
  */
 export function run(command, passwords, about) {
   return new Promise((resolve, reject) => {
@@ -194,7 +204,8 @@ export const setNotice = (code) =>
     box.notice = code;
   });
 
-// forgetOutbox also deletes the files that parts/upload/store.js keeps. It waits for that, because the page is left next.
+// forgetOutbox also deletes the files that parts/upload/store.js keeps.
+// It waits for that, because the page is left next.
 export async function forgetOutbox() {
   await new Promise((done) =>
     Object.assign(indexedDB.deleteDatabase(accountKey()), { onsuccess: done, onerror: done, onblocked: done }),

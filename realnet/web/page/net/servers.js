@@ -18,7 +18,8 @@ import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, st
  */
 
 /**
- * @typedef {object} Routes the answers to HTTP requests. repeated: another server may have carried the request out before
+ * @typedef {object} Routes the answers to HTTP requests.
+ *   repeated: another server may have carried the request out before
  * @property {{GET: SignIn, POST: Received.Reply & {device?: string, repeated?: boolean}, DELETE: {}}} session
  * @property {{GET: import('../parts/admin/cluster.js').Cluster | Received.Reply}} cluster
  * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters
@@ -65,7 +66,11 @@ function remember(change) {
 
 /**
  * fetchJSON gives null unless a server answers. Refusals are answers, too.
- * @param {string} method @param {string} url @param {AbortSignal} signal @param {number} withinMs @param {object} [body]
+ * @param {string} method
+ * @param {string} url
+ * @param {AbortSignal} signal
+ * @param {number} withinMs
+ * @param {object} [body]
  */
 async function fetchJSON(method, url, signal, withinMs, body) {
   const stop = new AbortController();
@@ -92,7 +97,11 @@ async function fetchJSON(method, url, signal, withinMs, body) {
   }
 }
 
-/** askSession takes over the request of start.js, unless another tab has signed in or out since. @param {string} address @param {AbortSignal} signal */
+/**
+ * askSession takes over the request of start.js, unless another tab has signed in or out since.
+ * @param {string} address
+ * @param {AbortSignal} signal
+ */
 async function askSession(address, signal) {
   const early = window.Start?.early.session;
   delete window.Start?.early.session;
@@ -131,7 +140,9 @@ async function runSearch(search, signal) {
 
 /**
  * findServer gives the best server that answers, and sends later requests there.
- * @param {boolean} leaving the current server is suspected @param {AbortSignal} [signal] @returns {Promise<Found<SignIn> | null>}
+ * @param {boolean} leaving the current server is suspected
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Found<SignIn> | null>}
  */
 export async function findServer(leaving, signal) {
   const before = recall();
@@ -158,8 +169,8 @@ export function learnServers(servers) {
 }
 
 /**
- * updateCookies gives each host the cookie of the device, or removes the cookie if nobody is signed in. It goes on until all have
- * answered. The promise is for the first attempt.
+ * updateCookies gives each host the cookie of the device, or removes the cookie if nobody is signed in.
+ * It goes on until all have answered. The promise is for the first attempt.
  */
 function updateCookies() {
   cookieWork.abort();
@@ -188,7 +199,8 @@ function updateCookies() {
   return attempt();
 }
 
-// renewCookies is for a page that stays open. Safari keeps a cookie for only 7 days if it comes from another network than the page did.
+// renewCookies is for a page that stays open.
+// Safari keeps a cookie for only 7 days if it comes from another network than the page did.
 export async function renewCookies() {
   if (!recall().device || Math.abs(Date.now() - renewedAt) < RENEW_MS) return;
   const answer = await fetchJSON('GET', `${current.address}/api/session`, cookieWork.signal, COOKIE_MS);
@@ -276,9 +288,12 @@ async function exchangeTwice(method, path, body) {
 
 /**
  * request is for the few things that are HTTP. Refusals are answers, too.
- * @template {keyof Routes} R @template {keyof Routes[R] & string} M
- * @param {M} method @param {`/api/${R}`} path
- * @param {Sent.Call | {words: string, texts?: string[], now?: number} | {state: string, challenge: string, fresh: boolean} | {name: string}} [body]
+ * @template {keyof Routes} R
+ * @template {keyof Routes[R] & string} M
+ * @param {M} method
+ * @param {`/api/${R}`} path
+ * @param {Sent.Call | {words: string, texts?: string[], now?: number} | {state: string, challenge: string, fresh:
+ *   boolean} | {name: string}} [body]
  * @returns {Promise<Routes[R][M]>}
  */
 export async function request(method, path, body) {

@@ -172,7 +172,10 @@ export async function manageAccount(name, uid) {
 
 /**
  * change gives a command that names an account, unless a namesake has got that name since the account was shown.
- * @param {string} name @param {number} uid @param {Command} command @param {import('../../lib/dom.js').Values} [passwords]
+ * @param {string} name
+ * @param {number} uid
+ * @param {Command} command
+ * @param {import('../../lib/dom.js').Values} [passwords]
  */
 async function change(name, uid, command, passwords) {
   await checkSame(name, uid);
@@ -182,7 +185,11 @@ async function change(name, uid, command, passwords) {
 
 /**
  * confirmRestriction says what follows for an account's belongings, and offers to end the bots' tokens that it got.
- * @param {string} name @param {'demote' | 'suspend'} kind @param {string} label @param {string} text @param {() => unknown} action
+ * @param {string} name
+ * @param {'demote' | 'suspend'} kind
+ * @param {string} label
+ * @param {string} text
+ * @param {() => unknown} action
  */
 async function confirmRestriction(name, kind, label, text, action) {
   dialog(`${label}?`, el('p.hint', 'Asking the server…'));
@@ -204,11 +211,20 @@ async function confirmRestriction(name, kind, label, text, action) {
       ?.before(consequences, b?.bots.length ? choice : '');
 }
 
-/** @param {string} name @param {number} uid @param {Account | null} a null: its state is not known, so all is offered */
+/**
+ * @param {string} name
+ * @param {number} uid
+ * @param {Account | null} a null: its state is not known, so all is offered
+ */
 function renderActions(name, uid, a) {
   /** @param {Command} command @param {string} done */
   const give = (command, done) => () => change(name, uid, command).then(() => toast(`${name} ${done}.`));
-  /** @param {string} label @param {string} text @param {() => unknown} action @param {import('../../lib/dom.js').Classes} [style] */
+  /**
+   * @param {string} label
+   * @param {string} text
+   * @param {() => unknown} action
+   * @param {import('../../lib/dom.js').Classes} [style]
+   */
   const offer = (label, text, action, style) => button(label, () => confirm(`${label}?`, text, label, action, style));
   /** @param {string} label @param {string} text @param {() => unknown} action */
   const restrict = (label, text, action) =>

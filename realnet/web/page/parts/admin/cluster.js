@@ -9,7 +9,10 @@ import { dateAndTime } from '../../chat/text.js';
 import { describeFiles } from './files.js';
 import { duration, showRows, tag } from './elements.js';
 
-/** @typedef {{every_ms: number, age_ms: number, error?: string, notes?: string[]}} Backups age_ms is -1 if there is no good one */
+/**
+ * @typedef {{every_ms: number, age_ms: number, error?: string, notes?: string[]}} Backups
+ *   age_ms is -1 if there is no good one
+ */
 
 /** @typedef {{name: string, type: string, value: string, state: string}} DNSRecord */
 
@@ -39,8 +42,27 @@ import { duration, showRows, tag } from './elements.js';
  * @property {import('./files.js').Copies} [files]
  */
 
-/** @typedef {{name: string, subscriptions: number, accepted: number, gone: number, failed: number, failing_for_ms?: number, failure?: string}} PushService */
-/** @typedef {{server: string, off: boolean, unconfirmed: boolean, subscriptions: number, waiting: number, services?: PushService[] | null}} WebPush */
+/**
+ * @typedef {{
+ *   name: string,
+ *   subscriptions: number,
+ *   accepted: number,
+ *   gone: number,
+ *   failed: number,
+ *   failing_for_ms?: number,
+ *   failure?: string,
+ * }} PushService
+ */
+/**
+ * @typedef {{
+ *   server: string,
+ *   off: boolean,
+ *   unconfirmed: boolean,
+ *   subscriptions: number,
+ *   waiting: number,
+ *   services?: PushService[] | null,
+ * }} WebPush
+ */
 
 /**
  * @typedef {object} Cluster
@@ -58,7 +80,10 @@ import { duration, showRows, tag } from './elements.js';
  * @property {{records?: DNSRecord[] | null}} [domain]
  */
 
-/** @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact about one server, certificate or the like; bad is a word for what is wrong */
+/**
+ * @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact
+ *   about one server, certificate or the like; bad is a word for what is wrong
+ */
 
 /** @type {Record<string, string | undefined>} */
 const HEALTH = {

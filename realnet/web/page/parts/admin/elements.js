@@ -23,7 +23,9 @@ export const tag = (text, bad) => el(bad ? 'span.tag.bad' : 'span.tag', text);
 
 /**
  * row opens a dialog. Its id lets it keep the focus when it is drawn anew.
- * @param {string} id @param {() => unknown} open @param {{before?: Child, title: Child, text: Child, after?: Child}} parts
+ * @param {string} id
+ * @param {() => unknown} open
+ * @param {{before?: Child, title: Child, text: Child, after?: Child}} parts
  */
 export function row(id, open, { before, title, text, after }) {
   return el(
@@ -35,19 +37,31 @@ export function row(id, open, { before, title, text, after }) {
   );
 }
 
-/** showRows draws only those rows anew whose items have changed. @template T @param {Element} list @param {T[]} items @param {(item: T) => Element} render */
+/**
+ * showRows draws only those rows anew whose items have changed.
+ * @template T
+ * @param {Element} list
+ * @param {T[]} items
+ * @param {(item: T) => Element} render
+ */
 export const showRows = (list, items, render) => reconcile(list, items, (item) => JSON.stringify(item), render);
 
-/** setText leaves an unchanged text alone, so that a screen reader does not repeat it. @param {Element} node @param {string} text */
+/**
+ * setText leaves an unchanged text alone, so that a screen reader does not repeat it.
+ * @param {Element} node
+ * @param {string} text
+ */
 export const setText = (node, text) => node.textContent === text || fill(node, text);
 
 /**
  * searchList shows what a server lists in pages. It reads only as many pages as it needs to fill the screen.
- * @template T @template C
+ * @template T
+ * @template C
  * @param {object} source
  * @param {string} source.label of the search field
  * @param {(cursor?: C) => Promise<{items: T[], next?: C}>} source.page
- * @param {(item: T) => string[]} source.words in which the search looks: the name, then words that count whole, or from four letters on
+ * @param {(item: T) => string[]} source.words in which the search looks: the name, then words that count whole, or from
+ *   four letters on
  * @param {(found: T[]) => string} source.summary of all that was found
  * @param {(item: T) => Element} source.render
  * @param {(a: T, b: T) => number} [source.order]

@@ -1,4 +1,5 @@
-// Deleting a room, and erasing an account. A server first says what would go, and the administrator types the name again.
+// Deleting a room, and erasing an account.
+// A server first says what would go, and the administrator types the name again.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { dialog, el, field, form, formDialog, offerCancel, thisDialog, toast } from '../../lib/dom.js';
@@ -11,8 +12,8 @@ import { directory, oneLine, titleOf } from '../../chat/people.js';
 export const FINAL = 'That cannot be undone. Backups keep their copies until they are pruned.';
 
 /** @param {Received.ErasurePreview} preview */
-// eslint-disable-next-line safari/scripts -- bytes is a field of the answer
 export const filesIn = ({ files }) =>
+  // eslint-disable-next-line safari/scripts -- bytes is a field of the answer
   files?.files ? `${count(files.files, 'file')} (${size(files.bytes)})` : 'no files';
 
 /** nameOfRoom is how a preview names a room: the id decides. @param {{id: number, name: string}} room */
@@ -21,7 +22,14 @@ export const nameOfRoom = ({ id, name }) => `${name}:${id}`;
 /** @param {string} typed */
 const bare = (typed) => oneLine(typed).replace(/^[@#]/, '');
 
-/** @param {string} title @param {Child} text @param {string} name @param {string} label @param {(typed: string) => unknown} action @param {Child} [more] */
+/**
+ * @param {string} title
+ * @param {Child} text
+ * @param {string} name
+ * @param {string} label
+ * @param {(typed: string) => unknown} action
+ * @param {Child} [more]
+ */
 function confirmByName(title, text, name, label, action, more) {
   formDialog(
     title,
@@ -74,7 +82,13 @@ export async function eraseAccount(name, uid) {
   );
 }
 
-/** askForDeleted asks for the name of an account that no list has. @param {string} verb @param {string} text @param {(name: string) => Promise<void>} next @param {string} [hint] */
+/**
+ * askForDeleted asks for the name of an account that no list has.
+ * @param {string} verb
+ * @param {string} text
+ * @param {(name: string) => Promise<void>} next
+ * @param {string} [hint]
+ */
 export function askForDeleted(verb, text, next, hint) {
   const fields = [el('p', text), field('Its account name', 'name', { maxLength: 64 }, hint)];
   dialog(

@@ -1,5 +1,5 @@
-// What Cluster says about files: how much is stored, which server lacks what, what is lost, and the bucket. It has no names of files,
-// as administrators do not see into private rooms.
+// What Cluster says about files: how much is stored, which server lacks what, what is lost, and the bucket.
+// It has no names of files, as administrators do not see into private rooms.
 
 /** @import { Fact, Server } from './cluster.js' */
 import { count, size } from '../../lib/numbers.js';

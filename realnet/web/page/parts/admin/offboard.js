@@ -29,7 +29,13 @@ addRefusals({
     'That account cannot take over. Name another member or administrator, who is not suspended and not a bot.',
 });
 
-/** part is left out if it has no items. @param {string} title @param {Child[]} items @param {string} text @param {Child} [choice] */
+/**
+ * part is left out if it has no items.
+ * @param {string} title
+ * @param {Child[]} items
+ * @param {string} text
+ * @param {Child} [choice]
+ */
 const part = (title, items, text, choice) =>
   items.length > 0 &&
   el(
@@ -72,7 +78,10 @@ function handoverField(uid) {
   ];
 }
 
-/** renderBotHooks asks for the webhooks of the bots whose tokens somebody got, or may have got. @param {Received.Belongings} b */
+/**
+ * renderBotHooks asks for the webhooks of the bots whose tokens somebody got, or may have got.
+ * @param {Received.Belongings} b
+ */
 async function renderBotHooks(b) {
   const { tryBelongings } = await directory();
   const bots = [...b.bots, ...(b.admin ? b.otherBots : [])].filter((name) => name !== b.name);
@@ -138,7 +147,12 @@ function renderPlan(b, botHooks) {
   ];
 }
 
-/** showDone says what is left to do. @param {Received.Belongings} b from before @param {Sent.Offboard} did @param {() => boolean} isShown */
+/**
+ * showDone says what is left to do.
+ * @param {Received.Belongings} b from before
+ * @param {Sent.Offboard} did
+ * @param {() => boolean} isShown
+ */
 async function showDone(b, did, isShown) {
   const { stepsElsewhere, tryBelongings } = await directory();
   const after = await tryBelongings(b.name);

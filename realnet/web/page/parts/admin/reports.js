@@ -14,7 +14,10 @@ import { linkToMessage } from '../../chat/places.js';
 import { dateAndTime, renderText } from '../../chat/text.js';
 import { setText, showRows } from './elements.js';
 
-/** @typedef {{m: Received.Message & {name: string}, where: string, reports: Omit<Received.Report, 'hit'>[]}} Case a message, and all reports on it */
+/**
+ * @typedef {{m: Received.Message & {name: string}, where: string, reports: Omit<Received.Report, 'hit'>[]}} Case
+ *   a message, and all reports on it
+ */
 
 /** @param {Received.Report[]} reports */
 function casesOf(reports) {

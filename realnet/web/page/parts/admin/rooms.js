@@ -1,4 +1,5 @@
-// All rooms, also private and archived ones. An administrator manages those that have no owner, and reads none without being a member.
+// All rooms, also private and archived ones.
+// An administrator manages those that have no owner, and reads none without being a member.
 
 /** @import { Section } from './admin.js' */
 import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
@@ -61,7 +62,8 @@ export function roomsSection() {
 }
 
 /**
- * renderClosed is for a private room that the administrator cannot see into. It asks anew, as the room may just have got its owner.
+ * renderClosed is for a private room that the administrator cannot see into.
+ * It asks anew, as the room may just have got its owner.
  * @param {number} id
  */
 async function renderClosed(id) {

@@ -1,4 +1,5 @@
-// The settings. The server says which there are, with values and ranges, and decides about a change. This file adds only words.
+// The settings. The server says which there are, with values and ranges, and decides about a change.
+// This file adds only words.
 
 /** @import { Section } from './admin.js' */
 import { checkbox, dialog, el, field, formDialog, toast } from '../../lib/dom.js';

@@ -15,8 +15,10 @@ import { endedInvites } from './consequences.js';
 const ended = new Promise((resolve) => on('ended', resolve));
 
 /**
- * askForProof prepares a command that only the account's owner may give. Who signs in with a plain password types it into the form.
- * @param {import('../signin/provider.js').Task} [task] @returns {Promise<{field: import('../../lib/dom.js').Child, run: typeof runNow}>}
+ * askForProof prepares a command that only the account's owner may give.
+ * Who signs in with a plain password types it into the form.
+ * @param {import('../signin/provider.js').Task} [task]
+ * @returns {Promise<{field: import('../../lib/dom.js').Child, run: typeof runNow}>}
  */
 async function askForProof(task) {
   if (!state.me.linked && !state.me.noPassword && !localStorage.getItem(PROVED)) {
@@ -142,7 +144,11 @@ async function changePassword() {
   });
 }
 
-/** @param {string} [why] @param {() => void} [goOn] loads the next page @param {import('../signin/provider.js').Task} task */
+/**
+ * @param {string} [why]
+ * @param {() => void} [goOn] loads the next page
+ * @param {import('../signin/provider.js').Task} task
+ */
 export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
   const proof = await askForProof(task);
   dialog('Delete your account?', el('p.hint', 'Asking the server…'));

@@ -13,7 +13,10 @@ const MOST_NAMES = 20;
 const list = (names) =>
   names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
 
-/** tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it. @param {string} name */
+/**
+ * tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it.
+ * @param {string} name
+ */
 export async function tryBelongings(name) {
   if (state.hello.level < 8) return undefined;
   // for stepsElsewhere
@@ -24,7 +27,11 @@ export async function tryBelongings(name) {
   return reply?.belongings;
 }
 
-/** stepsElsewhere names what no change to the account can do. @param {Received.Belongings} b @param {boolean} shutsOut */
+/**
+ * stepsElsewhere names what no change to the account can do.
+ * @param {Received.Belongings} b
+ * @param {boolean} shutsOut
+ */
 export function stepsElsewhere(b, shutsOut) {
   const { contact, providerPage, providerName } = state.hello.policy;
   const p = personOf(b.name);

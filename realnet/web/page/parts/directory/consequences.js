@@ -1,4 +1,5 @@
-// What a change does beyond its name, for the dialog that asks. A dialog opens at once, so what only a server knows is added later.
+// What a change does beyond its name, for the dialog that asks.
+// A dialog opens at once, so what only a server knows is added later.
 
 import { el, fill } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';

@@ -165,7 +165,10 @@ export class PeopleList {
     this.#rows.children[before]?.querySelector('button')?.focus();
   }
 
-  /** first waits for the server, so that the result does not depend on how fast the user types. Without a text, nobody is first. */
+  /**
+   * first waits for the server, so that the result does not depend on how fast the user types.
+   * Without a text, nobody is first.
+   */
   async first() {
     const [{ typed }, isShown] = [this, thisDialog()];
     await this.#loaded;

@@ -22,7 +22,10 @@ export function listChoice(c) {
   return hasChoices() && el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => close(c)));
 }
 
-/** close goes on to a conversation in which nothing waits, so that nothing is marked as read unasked. @param {Received.Summary} c */
+/**
+ * close goes on to a conversation in which nothing waits, so that nothing is marked as read unasked.
+ * @param {Received.Summary} c
+ */
 function close(c) {
   const sign = signs.conversations.get(c.id);
   const others = [...signs.conversations.values()].filter((s) => s !== sign);

@@ -8,7 +8,9 @@ import { askAbout, avatarOf, personOf, runLevel7 } from '../../chat/people.js';
 
 const HINT = 'PNG, JPEG, GIF or WebP. Others see its middle, as a square.';
 
-/** @type {AbortController | null} of the last upload, which a later choice replaces. It goes on when the dialog closes */
+/**
+ * @type {AbortController | null} of the last upload, which a later choice replaces. It goes on when the dialog closes
+ */
 let upload = null;
 
 export function photoField() {

@@ -52,7 +52,12 @@ async function drawToken() {
 /** @param {string} token */
 const urlOf = (token) => `${state.url}/hooks/${token}`;
 
-/** @param {string} label @param {string} text @param {Element} shown is selected if the browser refuses @param {import('../../lib/dom.js').Classes} [style] */
+/**
+ * @param {string} label
+ * @param {string} text
+ * @param {Element} shown is selected if the browser refuses
+ * @param {import('../../lib/dom.js').Classes} [style]
+ */
 function copyButton(label, text, shown, style) {
   const node = button(
     label,
@@ -73,7 +78,15 @@ function copyButton(label, text, shown, style) {
 /**
  * showSecret has a command that posts a message with the secret.
  * @param {string} title
- * @param {{label: 'URL' | 'Token', secret: string, hint: string, lead: string, token: string, payload: object, done: () => unknown}} parts
+ * @param {{
+ *   label: 'URL' | 'Token',
+ *   secret: string,
+ *   hint: string,
+ *   lead: string,
+ *   token: string,
+ *   payload: object,
+ *   done: () => unknown,
+ * }} parts
  */
 function showSecret(title, { label, secret, hint, lead, token, payload, done }) {
   const shown = field(
@@ -129,7 +142,8 @@ export function showHooks(room) {
 }
 
 /**
- * @param {Received.Hook} hook @param {{index: number}} listed the answer that had it: after a restore its id may be another's
+ * @param {Received.Hook} hook
+ * @param {{index: number}} listed the answer that had it: after a restore its id may be another's
  * @param {() => unknown} [showAgain] the list of one room. Without it, the row names the room
  */
 export function renderHook(hook, listed, showAgain) {
@@ -182,7 +196,12 @@ function showURL(name, room, token, done) {
   });
 }
 
-/** takeHook also gives one's own webhook a new URL. @param {Received.Hook} hook @param {{index: number}} listed @param {() => unknown} done */
+/**
+ * takeHook also gives one's own webhook a new URL.
+ * @param {Received.Hook} hook
+ * @param {{index: number}} listed
+ * @param {() => unknown} done
+ */
 function takeHook({ id, name, roomName, maker }, listed, done) {
   const isMine = maker === state.me.name;
   const fields = isMine
@@ -230,7 +249,11 @@ function createHook(room) {
   );
 }
 
-/** giveToken draws a bot's token, and shows it once the cluster has its hash. @param {string} name @param {(hash: string) => Promise<unknown>} give */
+/**
+ * giveToken draws a bot's token, and shows it once the cluster has its hash.
+ * @param {string} name
+ * @param {(hash: string) => Promise<unknown>} give
+ */
 async function giveToken(name, give) {
   const isShown = thisDialog();
   const { token, hash } = await drawToken();

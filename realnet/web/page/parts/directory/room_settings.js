@@ -1,4 +1,5 @@
-// A room's name, its old names, who writes and joins, who reads its history, how long it keeps that, its webhooks, and bringing it back from the archive.
+// A room's name, its old names, who writes and joins, who reads its history, how long it keeps that, its webhooks, and
+// bringing it back from the archive.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
@@ -19,8 +20,10 @@ export const roomNameField = (value = '') =>
   field('Name', 'name', { maxLength: 161, value }, knowsLevel7() ? RULE : NAME_RULE);
 
 /**
- * explainName throws a refusal of a name in better words. Servers below feature level 7 refuse a good name without saying why.
- * @param {string} name @returns {(error: Error & {code?: string}) => never}
+ * explainName throws a refusal of a name in better words.
+ * Servers below feature level 7 refuse a good name without saying why.
+ * @param {string} name
+ * @returns {(error: Error & {code?: string}) => never}
  */
 export const explainName = (name) => (error) => {
   const isOfLevel7 = /^#[\p{L}\p{N}][\p{L}\p{N}._-]{0,79}$/u.test(name) && !/^#[\w.-]{1,32}$/.test(name);
@@ -38,7 +41,11 @@ export const explainName = (name) => (error) => {
 const setting = (title, text, control) =>
   el('div.setting', el('p', el('b', title), ' ', el('span.hint', text)), control);
 
-/** renderRetention tells what is in force in a conversation. @param {{retentionSec: number}} c @param {Child} [control] */
+/**
+ * renderRetention tells what is in force in a conversation.
+ * @param {{retentionSec: number}} c
+ * @param {Child} [control]
+ */
 export const renderRetention = ({ retentionSec }, control) =>
   hasErasure() &&
   setting(
@@ -49,7 +56,10 @@ export const renderRetention = ({ retentionSec }, control) =>
     control,
   );
 
-/** renderErasure has a room's retention, and for administrators what changes it or deletes the room. @param {{id: number, name: string, archived: boolean, retentionSec: number}} c */
+/**
+ * renderErasure has a room's retention, and for administrators what changes it or deletes the room.
+ * @param {{id: number, name: string, archived: boolean, retentionSec: number}} c
+ */
 export function renderErasure(c) {
   /** @param {string} label @param {'chooseRetention' | 'deleteRoom'} show */
   const offer = (label, show) =>
@@ -67,7 +77,12 @@ export function renderErasure(c) {
   ];
 }
 
-/** renderOptions shows an option if it is on, or the user can change it. @param {Received.Summary} c @param {boolean} manages @param {() => unknown} showAgain */
+/**
+ * renderOptions shows an option if it is on, or the user can change it.
+ * @param {Received.Summary} c
+ * @param {boolean} manages
+ * @param {() => unknown} showAgain
+ */
 function renderOptions(c, manages, showAgain) {
   /** @param {string} label @param {'OWNERS_ONLY' | 'AUTO_JOIN'} option @param {boolean} on */
   const change = (label, option, on) =>

@@ -72,7 +72,11 @@ const renderListed = (c) =>
 
 export const browseRooms = () => listRooms(false);
 
-/** listRooms fetches all rooms, so that its filter also finds those that it does not show yet. @param {boolean} archived @returns {Promise<void>} */
+/**
+ * listRooms fetches all rooms, so that its filter also finds those that it does not show yet.
+ * @param {boolean} archived
+ * @returns {Promise<void>}
+ */
 function listRooms(archived) {
   /** @type {{c: Received.Summary, text: string}[]} */
   const rooms = [];
@@ -196,7 +200,10 @@ function alertChoice(c) {
   return [node, listChoice(c)];
 }
 
-/** @param {Received.Summary} room as the page knows it, which is shown until a server answers @returns {Promise<void>} */
+/**
+ * @param {Received.Summary} room as the page knows it, which is shown until a server answers
+ * @returns {Promise<void>}
+ */
 function roomDetails(room) {
   const topic = el('p', { dir: 'auto' }, renderLine(room.topic));
   const rest = el('div.parts');
@@ -242,7 +249,11 @@ function groupDetails(c) {
 /** hasOwner leaves out suspended owners, as servers do. @param {Received.RoomMember[]} members */
 export const hasOwner = (members) => members.some((m) => m.owner && !(m.suspended && hasLevel8()));
 
-/** renderRoom shows a room's actions, settings and members. @param {Received.Listing} listing @param {() => unknown} showAgain after a change */
+/**
+ * renderRoom shows a room's actions, settings and members.
+ * @param {Received.Listing} listing
+ * @param {() => unknown} showAgain after a change
+ */
 export function renderRoom(listing, showAgain) {
   const {
     conversations: [c],

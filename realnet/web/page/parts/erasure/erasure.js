@@ -1,7 +1,8 @@
 // Keeps the page free of what was erased. chat/on_demand.js loads this folder, once the page runs.
 //
-// One message that is edited, taken back or removed comes as an event. What goes in bulk does not: old messages, a room, an account's
-// messages. The page asks for that after each connect and when a server says so, and emits erased for the parts that hold copies.
+// One message that is edited, taken back or removed comes as an event. What goes in bulk does not: old messages, a
+// room, an account's messages. The page asks for that after each connect and when a server says so, and emits erased
+// for the parts that hold copies.
 //
 //   stored.js   the copies in the browser's storage
 //   reports.js  reporting and removing a message, and the number of open reports
@@ -60,7 +61,10 @@ async function readSummaries() {
   if (c?.id && !c.member && !c.gone) await findConversation(c.id);
 }
 
-/** catchUp asks one question at a time, and one for all that come meanwhile. A failure waits for the next push or connect. */
+/**
+ * catchUp asks one question at a time, and one for all that come meanwhile.
+ * A failure waits for the next push or connect.
+ */
 function catchUp() {
   if (isWaiting) return;
   isWaiting = true;

@@ -9,7 +9,10 @@ import { aboutMessage, runNow } from '../../net/sender.js';
 import { renderBrief } from '../../chat/attachments.js';
 import { nameOf, oneLine } from '../../chat/people.js';
 
-/** @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject a message. name: of its author */
+/**
+ * @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject
+ *   a message. name: of its author
+ */
 
 const MAX_REASON = 500; // bytes
 const COUNT_MS = 60000; // no event tells that another administrator has closed a report

@@ -1,4 +1,5 @@
-// The copies of messages in the browser's storage: the receipts of the outbox, and the messages that drafts quote or edit.
+// The copies of messages in the browser's storage: the receipts of the outbox, and the messages that
+// drafts quote or edit.
 // They outlast the page, and a closed page gets no events. So they are also compared with what a server has.
 // What the user has written and not sent stays.
 
@@ -21,7 +22,12 @@ const UNNUMBERED_MS = 7 * 86400000; // a receipt of an earlier version cannot be
 let receipts = [];
 let checkedAt = -Infinity;
 
-/** read gives messages from seq on, and none if the account may not see the conversation. @param {number} conversation @param {number} seq @param {number} limit */
+/**
+ * read gives messages from seq on, and none if the account may not see the conversation.
+ * @param {number} conversation
+ * @param {number} seq
+ * @param {number} limit
+ */
 async function read(conversation, seq, limit) {
   try {
     return threadMessages((await ask({ history: { conversation, after: seq - 1, limit } })).thread);
@@ -38,7 +44,11 @@ const dropReceipts = (isErased) =>
     box.receipts = box.receipts.filter((r) => !isErased(r));
   });
 
-/** isReplaced says that m is the message of a receipt, and has another text by now. @param {Receipt} r @param {Message} m */
+/**
+ * isReplaced says that m is the message of a receipt, and has another text by now.
+ * @param {Receipt} r
+ * @param {Message} m
+ */
 const isReplaced = (r, m) =>
   m.edited > r.index && (r.seq ? r.conversation === m.conversation && r.seq === m.seq : r.index === m.index);
 
@@ -61,7 +71,10 @@ async function checkReceipts(only) {
   }
 }
 
-/** targets gives what the stored drafts name, by the name that it is stored under. @returns {[string, Omit<Draft, 'text'>][]} */
+/**
+ * targets gives what the stored drafts name, by the name that it is stored under.
+ * @returns {[string, Omit<Draft, 'text'>][]}
+ */
 function targets() {
   const names = Object.keys(localStorage)
     .filter((key) => key.startsWith(`${accountKey()}/target `))
@@ -70,9 +83,10 @@ function targets() {
 }
 
 /**
- * revise puts today's text of a message into the drafts that name it. Without one they name it still, so that the composer tells the
- * user when the draft is opened.
- * @param {Message} old @param {Message | undefined} today
+ * revise puts today's text of a message into the drafts that name it.
+ * Without one they name it still, so that the composer tells the user when the draft is opened.
+ * @param {Message} old
+ * @param {Message | undefined} today
  */
 function revise(old, today) {
   const isStale = (/** @type {Message | undefined} */ m) =>

@@ -1,4 +1,5 @@
-// Fills the boxes that chat/attachments.js has laid out: pictures, players, and cards. Also shows photos, and the rows of a list of files.
+// Fills the boxes that chat/attachments.js has laid out: pictures, players, and cards.
+// Also shows photos, and the rows of a list of files.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { IsErased } from '../../lib/state.js' */
@@ -33,9 +34,11 @@ const messages = new Map();
 let sweeping = 0;
 
 /**
- * showFiles fills list, or gives the one that the row had before it was drawn again. A browser lets a player play on if it is back in the
- * document before the script ends.
- * @param {HTMLElement} list @param {Shared} m @param {string} id of the message's element
+ * showFiles fills list, or gives the one that the row had before it was drawn again.
+ * A browser lets a player play on if it is back in the document before the script ends.
+ * @param {HTMLElement} list
+ * @param {Shared} m
+ * @param {string} id of the message's element
  */
 export function showFiles(list, m, id) {
   const key = id + JSON.stringify(m.files);
@@ -51,7 +54,12 @@ export function showFiles(list, m, id) {
   return list;
 }
 
-/** @param {HTMLElement} box @param {Received.File} f @param {Shared} m @param {string} id of its control, which then keeps the focus */
+/**
+ * @param {HTMLElement} box
+ * @param {Received.File} f
+ * @param {Shared} m
+ * @param {string} id of its control, which then keeps the focus
+ */
 function showFile(box, f, m, id) {
   const kind = kindOf(f);
   /** @param {Child[]} content */
@@ -77,7 +85,8 @@ function showFile(box, f, m, id) {
     retries.add(retry);
     return show(button(describe(f, 'problem', 'Not loaded. Try again'), retry, '.file'));
   }
-  // A browser decodes large pictures for which a server has no memory or time. A small one without a preview is damaged.
+  // A browser decodes large pictures for which a server has no memory or time.
+  // A small one without a preview is damaged.
   /** @param {string} path */
   function showPicture(path) {
     const isLast = path === f.key || Math.max(f.width, f.height) <= PREVIEW_PX;
@@ -168,7 +177,9 @@ const renderMissing = (f, code) =>
 
 /**
  * renderListed is a row in the list of a conversation's files.
- * @param {Received.File} f @param {Partial<HTMLAnchorElement>} link to its message @param {Child} origin who has sent it, and when
+ * @param {Received.File} f
+ * @param {Partial<HTMLAnchorElement>} link to its message
+ * @param {Child} origin who has sent it, and when
  */
 export function renderListed(f, link, origin) {
   const [tile, words] = describe(f, f.lost ? 'problem' : iconOf(f), [f.lost ? 'Lost' : size(f.size), ' · ', origin]);
@@ -188,7 +199,11 @@ export function renderListed(f, link, origin) {
 /** showPhoto covers the letter of an avatar. @param {HTMLElement} avatar @param {string} key */
 export const showPhoto = (avatar, key) => cover(avatar, `${key}/preview?square`);
 
-/** cover lets a picture take the place of a letter or an icon, once it has arrived. @param {HTMLElement} node @param {string} path */
+/**
+ * cover lets a picture take the place of a letter or an icon, once it has arrived.
+ * @param {HTMLElement} node
+ * @param {string} path
+ */
 function cover(node, path) {
   const image = el('img.file-cover', { alt: '', loading: 'lazy' });
   const retry = () => image.isConnected && load();

@@ -1,6 +1,7 @@
 // Where the bytes of a file come from: the server that the page uses, and the next one if that fails.
 //
-// An image or a player does not say why it has failed. So the page asks for the same address itself, and reads the answer.
+// An image or a player does not say why it has failed.
+// So the page asks for the same address itself, and reads the answer.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { confirm, el } from '../../lib/dom.js';
@@ -16,7 +17,10 @@ const ATTEMPTS = 3;
 // a server may have to fetch the file first. The watch on the socket notices a frozen one much sooner
 const ANSWER_MS = 60000;
 
-/** @type {WeakMap<Element, {path: string, repeated: boolean}>} repeated: it has failed once at a server that has the file */
+/**
+ * @type {WeakMap<Element, {path: string, repeated: boolean}>} repeated: it has failed once at a server
+ *   that has the file
+ */
 const sources = new WeakMap();
 /** @type {Map<AbortController, string>} the requests of ask that wait, and their addresses */
 const asking = new Map();
@@ -53,7 +57,10 @@ const urlOf = (path) => `${chosenServer().address}/api/files/${path}`;
 /** isFinal says that no other server would send the file either. @param {string} code */
 export const isFinal = (code) => code === 'E_FILE_LOST' || code === 'E_NO_SUCH_FILE';
 
-/** ask gives a server's refusal, or null if it has the bytes. With 415 it has them, but can make no preview. @param {string} url */
+/**
+ * ask gives a server's refusal, or null if it has the bytes. With 415 it has them, but can make no preview.
+ * @param {string} url
+ */
 async function ask(url) {
   const stop = new AbortController();
   const late = setTimeout(() => stop.abort(), ANSWER_MS);
@@ -98,8 +105,11 @@ function point(node, url, playing = node instanceof HTMLMediaElement && !node.pa
 
 /**
  * loadInto lets an image or a player show a file.
- * @template {Target} T @param {T} node @param {string} path
- * @param {(code: string) => unknown} failed is called if no server helps. Without a code the bytes are there, but cannot be shown
+ * @template {Target} T
+ * @param {T} node
+ * @param {string} path
+ * @param {(code: string) => unknown} failed is called if no server helps.
+ *   Without a code the bytes are there, but cannot be shown
  */
 export function loadInto(node, path, failed) {
   const source = { path, repeated: false };
@@ -119,7 +129,8 @@ export function loadInto(node, path, failed) {
   return node;
 }
 
-// In an installed page, iOS covers the app with a download's preview, which has no way back. Its share sheet can save files too.
+// In an installed page, iOS covers the app with a download's preview, which has no way back.
+// Its share sheet can save files too.
 const mustShare = () => Reflect.get(navigator, 'standalone') && 'share' in navigator;
 
 /** @param {string} href @param {Received.File} f */
@@ -149,8 +160,10 @@ export async function saveFile(file) {
 }
 
 /**
- * downloadLink finds a server that sends the file before the browser follows it. Otherwise a refusal would be saved, or replace the page.
- * @param {Received.File} f @param {Child[]} content
+ * downloadLink finds a server that sends the file before the browser follows it.
+ * Otherwise a refusal would be saved, or replace the page.
+ * @param {Received.File} f
+ * @param {Child[]} content
  */
 export function downloadLink(f, ...content) {
   const path = `${f.key}?download`;
@@ -172,7 +185,11 @@ export function downloadLink(f, ...content) {
   return link;
 }
 
-/** evict is for a file that is erased. A page cannot delete from the browser's cache, but a server's refusal replaces what is there. @param {string} key */
+/**
+ * evict is for a file that is erased.
+ * A page cannot delete from the browser's cache, but a server's refusal replaces what is there.
+ * @param {string} key
+ */
 export function evict(key) {
   for (const url of fetched) {
     if (!url.includes(`/api/files/${key}`)) continue;

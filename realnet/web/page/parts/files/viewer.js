@@ -136,7 +136,11 @@ class Viewer {
     if (other !== this.#shown) this.#show(other);
   }
 
-  /** setZoom keeps the point that was clicked under the pointer. @param {boolean} zoomed @param {{clientX: number, clientY: number}} [at] */
+  /**
+   * setZoom keeps the point that was clicked under the pointer.
+   * @param {boolean} zoomed
+   * @param {{clientX: number, clientY: number}} [at]
+   */
   #setZoom(zoomed, at) {
     const stage = this.#stage;
     const { width, height } = this.#shown.f;

@@ -1,4 +1,5 @@
-// The list that opens in a composer after @, # and :. It follows the text and not the keys, of which on-screen keyboards tell nothing.
+// The list that opens in a composer after @, # and :.
+// It follows the text and not the keys, of which on-screen keyboards tell nothing.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
@@ -12,17 +13,25 @@ import { Directory, EXACT } from './names.js';
 
 /** @typedef {{sign: string, part: string, start: number}} Begun */
 
-// Input methods write the signs in full width. A colon must begin a word, or each "10:30" and "note:" would open a list.
+// Input methods write the signs in full width.
+// A colon must begin a word, or each "10:30" and "note:" would open a list.
 const BEGUN = /(?:(?<![A-Za-z0-9])[@＠]|(?<![\w&/#])[#＃]|(?<![^\s([])[:：])[\p{L}\p{M}\p{N}_.+-]{0,80}$/u;
 
-/** displayNameIn gives the end of a line if a display name begins so, as in "@Nora Qu" or "@O'Br". @param {string} line */
+/**
+ * displayNameIn gives the end of a line if a display name begins so, as in "@Nora Qu" or "@O'Br".
+ * @param {string} line
+ */
 function displayNameIn(line) {
   const [begun = ''] = line.match(/(?<![A-Za-z0-9])[@＠][^@＠]{1,80}$/u) ?? [];
   const part = fold(begun.slice(1));
   return part && everybody().some((p) => fold(p.displayName).startsWith(part)) ? begun : '';
 }
 
-/** begunIn gives the name that ends at the caret. There is none in code or in a link. @param {HTMLTextAreaElement} input @returns {Begun | null} */
+/**
+ * begunIn gives the name that ends at the caret. There is none in code or in a link.
+ * @param {HTMLTextAreaElement} input
+ * @returns {Begun | null}
+ */
 function begunIn({ value, selectionStart, selectionEnd }) {
   const before = value.slice(0, selectionEnd);
   const line = before.split(/```|\n/).at(-1) ?? '';
@@ -175,7 +184,8 @@ export class Suggestions {
     this.#list.show(name, options, usual);
   }
 
-  // fit keeps the list on the part of the screen that a keyboard leaves. In Threads there may be more room below the field.
+  // fit keeps the list on the part of the screen that a keyboard leaves.
+  // In Threads there may be more room below the field.
   #fit() {
     const { element } = this.#list;
     const { offsetTop = 0, height = innerHeight } = visualViewport ?? {};
@@ -193,7 +203,11 @@ const usualEmoji = async () =>
     )
   ).flat();
 
-/** findEmoji searches as the picker does. Without a connection it may find none. @param {string} part @param {number} limit */
+/**
+ * findEmoji searches as the picker does. Without a connection it may find none.
+ * @param {string} part
+ * @param {number} limit
+ */
 async function findEmoji(part, limit) {
   const found = await picking()
     .then((picker) => picker.loadCategories().then(() => picker.search(part, 0)))

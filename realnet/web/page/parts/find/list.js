@@ -43,7 +43,12 @@ export class OptionList {
     this.close();
   }
 
-  /** show makes usual the active option, unless the user has moved to one. @param {string} name @param {Option[]} options @param {Option} [usual] */
+  /**
+   * show makes usual the active option, unless the user has moved to one.
+   * @param {string} name
+   * @param {Option[]} options
+   * @param {Option} [usual]
+   */
   show(name, options, usual) {
     const chosen = this.#moved && options.find((o) => o.text === this.active?.text);
     if (options.length !== this.options.length)

@@ -1,4 +1,5 @@
-// The people, groups and rooms that fit what is typed. What the page knows comes at once, also without a connection; a server adds the rest.
+// The people, groups and rooms that fit what is typed.
+// What the page knows comes at once, also without a connection; a server adds the rest.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
@@ -10,7 +11,10 @@ import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } fro
 import { fold } from '../../chat/text.js';
 import { countOf } from '../../chat/waiting.js';
 
-/** @typedef {Option & {href: string, fit: number, near: boolean, lastIndex: number}} Name near: a member, or a conversation of the user's */
+/**
+ * @typedef {Option & {href: string, fit: number, near: boolean, lastIndex: number}} Name
+ *   near: a member, or a conversation of the user's
+ */
 /** @template T @typedef {{items: T[], more: boolean}} Page */
 
 export const EXACT = 0;
@@ -196,7 +200,10 @@ export class Directory {
     ];
   }
 
-  /** formerly gives the room that an old name leads to. No list has these names, so it must be whole. @param {string} typed */
+  /**
+   * formerly gives the room that an old name leads to. No list has these names, so it must be whole.
+   * @param {string} typed
+   */
   #formerly(typed) {
     if (!knowsLevel7() || !/^[^\s,]{1,80}$/u.test(typed)) return undefined;
     return this.#ask(this.#answers, `old ${typed}`, async () => {
@@ -226,7 +233,13 @@ export class Directory {
     return [first, ...further].flatMap((page) => page?.items ?? []);
   }
 
-  /** ask gives the answer that is at hand. @template T @param {typeof known} answers @param {string} key @param {() => Promise<Page<T>>} fetch */
+  /**
+   * ask gives the answer that is at hand.
+   * @template T
+   * @param {typeof known} answers
+   * @param {string} key
+   * @param {() => Promise<Page<T>>} fetch
+   */
   #ask(answers, key, fetch) {
     if (!this.#asked.has(key) && state.online) {
       this.#asked.add(key);

@@ -18,7 +18,8 @@ const SNIPPET = 240; // characters
 const MATCHES_MS = 1500; // so long hits wait for their highlights
 const MAY_FILTER = /(from|in|before|after):/i; // spares most searches a request
 
-// The results stay while the dialog is closed, so that the user can go through them one by one, also without a connection.
+// The results stay while the dialog is closed, so that the user can go through them one by one, also
+// without a connection.
 const status = el('p.hint', { role: 'status' });
 const hits = el('ul.rows.hits', { onkeydown: moveFocus });
 const more = el('div.buttons');
@@ -69,8 +70,10 @@ function needFilters() {
 }
 
 /**
- * readFilters has a server take the text apart, because only it has the rules. Its days are in UTC, and become the browser's here.
- * @param {string} words @returns {Promise<Sent.Search>}
+ * readFilters has a server take the text apart, because only it has the rules.
+ * Its days are in UTC, and become the browser's here.
+ * @param {string} words
+ * @returns {Promise<Sent.Search>}
  */
 async function readFilters(words) {
   needFilters();
@@ -170,8 +173,10 @@ on('erased', (isErased) => {
 });
 
 /**
- * findMatches asks the server where the words stand in each text, because only it has the rules. Hits are shown without, too.
- * @param {string} words @param {string[]} texts
+ * findMatches asks the server where the words stand in each text, because only it has the rules.
+ * Hits are shown without, too.
+ * @param {string} words
+ * @param {string[]} texts
  * @returns {Promise<[number, number][][]>}
  */
 async function findMatches(words, texts) {
@@ -182,7 +187,10 @@ async function findMatches(words, texts) {
   }
 }
 
-/** asShown is a message without its marks, in which the matches are sought. @param {import('../../chat/attachments.js').Text} m */
+/**
+ * asShown is a message without its marks, in which the matches are sought.
+ * @param {import('../../chat/attachments.js').Text} m
+ */
 function asShown(m) {
   const spans = shownSpans(textOf(m)).map((span) => ({ ...span, text: span.text.replace(/[\p{Bidi_C}\u2029]/gu, '') }));
   return { spans, text: spans.map((span) => span.text).join(''), names: filesOf(m).map((f) => f.name) };
@@ -197,7 +205,11 @@ function renderHit(hit, shown, matches) {
   return row;
 }
 
-/** renderFound shows a part of the text, and the names of the files. @param {ReturnType<typeof asShown>} shown @param {[number, number][]} matches */
+/**
+ * renderFound shows a part of the text, and the names of the files.
+ * @param {ReturnType<typeof asShown>} shown
+ * @param {[number, number][]} matches
+ */
 function renderFound({ spans, text, names }, matches) {
   /** @param {number} at */
   const betweenCharacters = (at) => ((text.codePointAt(at - 1) ?? 0) > 0xffff ? at + 1 : at);
@@ -222,7 +234,12 @@ function renderFound({ spans, text, names }, matches) {
   return [text && el('bdi', from && '…', snippet, text.length > to && '…'), names.length > 0 && el('span', clips)];
 }
 
-/** marked highlights the matches within a part of a body. @param {string} part @param {number} at where it begins @param {[number, number][]} matches */
+/**
+ * marked highlights the matches within a part of a body.
+ * @param {string} part
+ * @param {number} at where it begins
+ * @param {[number, number][]} matches
+ */
 function marked(part, at, matches) {
   const within = matches
     .filter(([start, end]) => end > at && start < at + part.length)

@@ -1,4 +1,5 @@
-// The field of the search dialog. It jumps to a room, a person or a group, completes from: and in:, and leaves all else to the search.
+// The field of the search dialog.
+// It jumps to a room, a person or a group, completes from: and in:, and leaves all else to the search.
 
 /** @import { Option } from './list.js' */
 import { clearErrors, el, textFields } from '../../lib/dom.js';
@@ -12,7 +13,8 @@ const FILTER = /(?<=^|\s)(from|in):([@#]?)([^\s"]*)$/i;
 
 /**
  * startSwitcher takes over a form that chat/on_demand.js has opened, and gives what stands below it.
- * @param {HTMLFormElement} form @param {{edited: boolean, entered: boolean}} meanwhile what the user has done while this file was loaded
+ * @param {HTMLFormElement} form
+ * @param {{edited: boolean, entered: boolean}} meanwhile what the user has done while this file was loaded
  */
 export function startSwitcher(form, meanwhile) {
   const [input] = textFields(form);

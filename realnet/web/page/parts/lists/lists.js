@@ -1,4 +1,5 @@
-// The dialogs that list messages: the user's mentions and saved messages, and the pins and files of a conversation. chat/activity_lists.js opens them.
+// The dialogs that list messages: the user's mentions and saved messages, and the pins and files of a conversation.
+// chat/activity_lists.js opens them.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, el, fill, reconcile, showError } from '../../lib/dom.js';
@@ -61,7 +62,11 @@ export const showMentions = (isShown) =>
       'Nobody has mentioned you yet. Messages with your name, with @channel or @here, and replies to you are listed here.',
   });
 
-/** fetchSaved forgets a message that is gone, or that the account may no longer read. @param {import('../../chat/choices.js').Reference} saved @returns {Promise<Received.Hit[]>} */
+/**
+ * fetchSaved forgets a message that is gone, or that the account may no longer read.
+ * @param {import('../../chat/choices.js').Reference} saved
+ * @returns {Promise<Received.Hit[]>}
+ */
 async function fetchSaved(saved) {
   const reply = await askNow({ history: { conversation: saved.conversation, after: saved.seq - 1, limit: 1 } }).catch(
     (error) => {

@@ -1,4 +1,5 @@
-// The view Threads: a card for each followed thread, with its new replies. It takes the place of a conversation; chat/routes.js opens it.
+// The view Threads: a card for each followed thread, with its new replies.
+// It takes the place of a conversation; chat/routes.js opens it.
 // One composer moves to the card in which the user answers.
 
 /** @import { Message } from '../../chat/conversations.js' */
@@ -219,7 +220,10 @@ export class ThreadsView {
     this.#element.scrollTop = 0;
   }
 
-  /** @param {Received.Message[]} roots that were listed and have no card yet @param {number} next where the servers' list goes on */
+  /**
+   * @param {Received.Message[]} roots that were listed and have no card yet
+   * @param {number} next where the servers' list goes on
+   */
   async #extend(roots, next) {
     const visit = this.#visit;
     if (roots.length === 0) ({ roots, next } = await followedThreads(ask, next));

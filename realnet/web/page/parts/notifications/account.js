@@ -1,9 +1,11 @@
 // The account's settings for notifications. The cluster has them from feature level 7 on, and says when they change.
 //
-// alertsOf in chat/conversations.js reads the choice for a conversation from the browser's storage, so it needs no connection:
+// alertsOf in chat/conversations.js reads the choice for a conversation from the browser's storage, so it
+// needs no connection:
 //
 //   level ID            a copy of the account's choice
-//   alerts ID, all ID   the browser's own choice, below level 7. A page of version 0.2 knows only the first, and cannot take 'all' there
+//   alerts ID, all ID   the browser's own choice, below level 7.
+//                       A page of version 0.2 knows only the first, and cannot take 'all' there
 
 /** @import { Alerts } from '../../chat/conversations.js' */
 import { accountKey, on, state, store, stored } from '../../lib/state.js';
@@ -37,7 +39,10 @@ const wishes = new Map();
 /** @type {(() => unknown)[]} */
 const listeners = [];
 
-/** onSettings adds a listener for what is shown of the settings. Time changes that too. @param {() => unknown} listener */
+/**
+ * onSettings adds a listener for what is shown of the settings. Time changes that too.
+ * @param {() => unknown} listener
+ */
 export const onSettings = (listener) => listeners.push(listener);
 
 export const settingsChanged = () => listeners.forEach((listener) => listener());
@@ -97,7 +102,8 @@ function storeOwn(id, alerts) {
   store(`all ${id}`, alerts === 'all' ? alerts : '');
 }
 
-// carryOver gives the browser's own choices to the account, where that has none. It deletes each, so none is carried twice.
+// carryOver gives the browser's own choices to the account, where that has none.
+// It deletes each, so none is carried twice.
 async function carryOver() {
   if (isCarrying) return;
   isCarrying = true;

@@ -1,7 +1,8 @@
 // Whether this browser notifies, and its subscription to Web Push.
 //
-// The browser and the cluster each hold the subscription, and either can lose it. reconcile makes them agree. It runs in one tab at a
-// time, and repairs only a few times an hour, so nothing that goes on breaking a subscription can cause a loop.
+// The browser and the cluster each hold the subscription, and either can lose it. reconcile makes them agree. It runs
+// in one tab at a time, and repairs only a few times an hour, so nothing that goes on breaking a subscription can cause
+// a loop.
 
 import { base64 } from '../../lib/bytes.js';
 import { on, sleep, state, store, stored } from '../../lib/state.js';
@@ -101,7 +102,8 @@ async function serverKey(tries = 10) {
   }
 }
 
-// prepare is called when a button that turns notifications on is shown. Its click can then subscribe without waiting for a server.
+// prepare is called when a button that turns notifications on is shown.
+// Its click can then subscribe without waiting for a server.
 export async function prepare() {
   await whenFresh();
   if (account && !account.serverKey && !obstacle() && permission() && permission() !== 'denied')
@@ -129,7 +131,8 @@ function subscribeBrowser(manager, key) {
 /** @param {PushSubscription | null | undefined} subscription */
 const unsubscribeBrowser = async (subscription) => subscription && inTime(subscription.unsubscribe(), NO_SERVICE);
 
-// countRepair refuses one attempt too many to get a new subscription. A click on Turn on, and signing out, begin the count anew.
+// countRepair refuses one attempt too many to get a new subscription.
+// A click on Turn on, and signing out, begin the count anew.
 function countRepair() {
   const recent = (memory().repairs ?? []).filter((date) => Math.abs(Date.now() - date) < 3600000);
   if (recent.length >= REPAIRS_PER_HOUR)
@@ -170,7 +173,8 @@ async function keepSubscribed(manager, held, cluster, asked, gone) {
   if (fitting?.endpoint === cluster.endpoint)
     return memorize({ endpoint: cluster.endpoint, device, epoch, failure: '' });
   const known = memory();
-  // A subscription that the cluster had once is gone at the push service, or may still get what was sent to another account.
+  // A subscription that the cluster had once is gone at the push service, or may still get what was sent
+  // to another account.
   const usable = fitting?.endpoint === known.endpoint ? null : fitting;
   // A page on another port of this host is the same device, with a subscription of its own. The later one stays.
   if (!asked && fitting && !usable && cluster.endpoint && known.device === device && known.epoch === epoch) return;
@@ -234,7 +238,8 @@ export async function turnOn() {
   if (state.online) await refresh();
 }
 
-// replaceSubscription is for a test that the push service has answered with "gone". Only a real message makes the cluster end it.
+// replaceSubscription is for a test that the push service has answered with "gone".
+// Only a real message makes the cluster end it.
 export async function replaceSubscription() {
   const gone = account?.endpoint;
   await inTurn(() => reconcile(true, gone).catch(noteFailure));
@@ -256,7 +261,8 @@ export async function endWebPush(rest) {
   if (state.online) await refresh();
 }
 
-// forgetDevice is for signing out. Without a majority the cluster still has the device, and only this keeps its messages away.
+// forgetDevice is for signing out.
+// Without a majority the cluster still has the device, and only this keeps its messages away.
 export async function forgetDevice() {
   isOver = true;
   const { device, endpoint } = memory();

@@ -81,7 +81,11 @@ function part(node, describe, render) {
 /** @param {string} id @param {string} title @param {Child[]} content */
 const section = (id, title, ...content) => el('section.notify', { id: `notify-${id}` }, el('h3', title), content);
 
-/** named lets a button keep the focus when its part is drawn anew. @param {string} id @param {HTMLButtonElement} control */
+/**
+ * named lets a button keep the focus when its part is drawn anew.
+ * @param {string} id
+ * @param {HTMLButtonElement} control
+ */
 const named = (id, control) => Object.assign(control, { id: `notify-${id}` });
 
 export function showNotifications() {
@@ -209,7 +213,8 @@ function renderButtons(facts, tested) {
   ];
 }
 
-// turnOnAndTest finds out at once if the servers cannot reach the push service: a device with a subscription does not notify by itself.
+// turnOnAndTest finds out at once if the servers cannot reach the push service: a device with a subscription does not
+// notify by itself.
 async function turnOnAndTest() {
   untaken = '';
   await turnOn();

@@ -1,5 +1,7 @@
-// Which messages the page itself notifies of, on a device without Web Push. The rule is that of NotifyLevel.Notifies in core/chat.
-// Messages that come while the page has no connection, or during a pause, form a gap. What is still unread of them is notified afterwards.
+// Which messages the page itself notifies of, on a device without Web Push.
+// The rule is that of NotifyLevel.Notifies in core/chat.
+// Messages that come while the page has no connection, or during a pause, form a gap.
+// What is still unread of them is notified afterwards.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
 import { count } from '../../lib/numbers.js';
@@ -70,8 +72,10 @@ async function worthTelling(c, messages) {
 }
 
 /**
- * mentioning asks a server where the text does not tell: only it knows whom `@here` has reached, and whom a reply quotes.
- * @param {{id: number, name: string}} c @param {Message[]} messages
+ * mentioning asks a server where the text does not tell: only it knows whom `@here` has reached, and whom
+ * a reply quotes.
+ * @param {{id: number, name: string}} c
+ * @param {Message[]} messages
  */
 async function mentioning(c, messages) {
   const toAll = (/** @type {Message} */ m) =>
@@ -126,8 +130,10 @@ function showMessage(m, room) {
 }
 
 /**
- * tellMissed notifies of the unread messages of c that the feed has not brought one by one. It says whether there were any.
- * @param {Conversation} c @param {(m: Message) => boolean} isMissed
+ * tellMissed notifies of the unread messages of c that the feed has not brought one by one.
+ * It says whether there were any.
+ * @param {Conversation} c
+ * @param {(m: Message) => boolean} isMissed
  */
 async function tellMissed(c, isMissed) {
   // the room may be gone
@@ -163,7 +169,8 @@ async function tellMissed(c, isMissed) {
   return true;
 }
 
-// closeGap goes by the summaries and not by the feed: another tab may have acknowledged the events, or another device read the messages.
+// closeGap goes by the summaries and not by the feed: another tab may have acknowledged the events, or another device
+// read the messages.
 async function closeGap() {
   await whenFresh();
   if (!gapAfter || !isListed || (isSilent() && isPagesTurn())) return;

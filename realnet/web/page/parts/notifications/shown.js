@@ -1,4 +1,5 @@
-// Showing the page's own notifications, and closing those and the pushed ones when their messages are read. Also the icon's number.
+// Showing the page's own notifications, and closing those and the pushed ones when their messages are read.
+// Also the icon's number.
 
 import { hasErasure, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
@@ -12,7 +13,10 @@ import { signs } from '../../chat/waiting.js';
 import { account } from './account.js';
 import { registration } from './device.js';
 
-/** @typedef {{conversation?: number, seq?: number, root?: number}} Subject the newest message that a notification stands for. root: only that thread shows it */
+/**
+ * @typedef {{conversation?: number, seq?: number, root?: number}} Subject
+ *   the newest message that a notification stands for. root: only that thread shows it
+ */
 
 const CLOSE_MS = 200; // changes within this time are looked at together
 
@@ -35,9 +39,13 @@ function close(notification) {
 }
 
 /**
- * show replaces the earlier notifications of a conversation. The tag is the same in all tabs, so that only one is shown. It is not that of
- * the conversation: a notification that replaces another by its tag makes no sound.
- * @param {string} title @param {string} text @param {string} tag @param {Subject} subject @param {string} [link]
+ * show replaces the earlier notifications of a conversation. The tag is the same in all tabs, so that only one is
+ * shown. It is not that of the conversation: a notification that replaces another by its tag makes no sound.
+ * @param {string} title
+ * @param {string} text
+ * @param {string} tag
+ * @param {Subject} subject
+ * @param {string} [link]
  */
 export async function show(title, text, tag, subject = {}, link = undefined) {
   const options = { body: [...text].slice(0, 200).join(''), tag, icon: '/icons/192.png' };
@@ -67,7 +75,12 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
   closeReadSoon();
 }
 
-/** threadActivity gives the activity of a thread as it was at its reply seq, or later. @param {number} conversation @param {number} root @param {number} seq */
+/**
+ * threadActivity gives the activity of a thread as it was at its reply seq, or later.
+ * @param {number} conversation
+ * @param {number} root
+ * @param {number} seq
+ */
 export async function threadActivity(conversation, root, seq) {
   if (takeActivity({ conversation, seq: root }).lastReply < seq) {
     const reply = await ask({ history: { conversation, after: root - 1, limit: 1 } }).catch(() => null);
@@ -102,7 +115,8 @@ async function closeAll(matches) {
   for (const [notification, subject] of await allShown()) if (matches(subject)) close(notification);
 }
 
-// closeErased asks a server: a notification does not name its author's account, and the page may have been closed when the message went.
+// closeErased asks a server: a notification does not name its author's account, and the page may have been closed when
+// the message went.
 async function closeErased() {
   for (const [notification, { conversation, seq }] of hasErasure() ? await allShown() : []) {
     if (!conversation || !seq) continue;
@@ -115,7 +129,8 @@ async function closeErased() {
 // Without a connection, pushes may have brought a newer number.
 const countOnIcon = () => state.online && showBadge(signs.badge);
 
-// A reply that is seen in its thread needs no notification. The thread's pane tells the cluster so only if it was unread for a follower.
+// A reply that is seen in its thread needs no notification.
+// The thread's pane tells the cluster so only if it was unread for a follower.
 on('seen', (replies) => {
   closeAll(({ conversation, seq }) => replies.some((m) => m.conversation === conversation && m.seq === seq));
   const c = joined().find(({ id }) => id === replies[0].conversation);

@@ -1,4 +1,5 @@
-// Quiet hours keep their time zone, so after a journey they would silence a part of the working day. The page offers to move them.
+// Quiet hours keep their time zone, so after a journey they would silence a part of the working day.
+// The page offers to move them.
 
 import { $, button, el, fill } from '../../lib/dom.js';
 import { store, stored } from '../../lib/state.js';

@@ -1,6 +1,7 @@
 // The emoji that the picker offers: their categories, their skin tones, and the search.
 //
-// The server's table has names alone. The order is Unicode's, which browsers know as the collation "emoji". In it each category is one run.
+// The server's table has names alone. The order is Unicode's, which browsers know as the collation "emoji".
+// In it each category is one run.
 
 import { sleep } from '../../lib/state.js';
 import { recentEmoji } from '../../chat/activity.js';
@@ -73,7 +74,11 @@ export async function loadCategories() {
   return categories;
 }
 
-/** withTone changes only what shows one person. @param {string} emoji @param {number} tone 0, or 2 to 6 as in :skin-tone-2: */
+/**
+ * withTone changes only what shows one person.
+ * @param {string} emoji
+ * @param {number} tone 0, or 2 to 6 as in :skin-tone-2:
+ */
 export function withTone(emoji, tone) {
   const [first] = emoji;
   if (!tone || emoji.match(PERSON)?.join() !== first || WITHOUT_TONES.test(emoji)) return emoji;
@@ -93,7 +98,11 @@ export function entryOf(emoji) {
   };
 }
 
-/** search finds the emoji whose names and keywords have all words, the best first. An emoji that is typed finds itself. @param {string} typed @param {number} tone */
+/**
+ * search finds the emoji whose names and keywords have all words, the best first. An emoji that is typed finds itself.
+ * @param {string} typed
+ * @param {number} tone
+ */
 export function search(typed, tone) {
   if (PICTURE.test(typed)) return [entryOf(typed)];
   const words = typed
@@ -104,7 +113,11 @@ export function search(typed, tone) {
   const whole = words.join('_');
   const usual = recentEmoji().map(bare);
 
-  /** Whole words come before parts of words. Among them the usual emoji lead, and then Unicode's order, which begins with faces. @param {Entry} entry */
+  /**
+   * Whole words come before parts of words.
+   * Among them the usual emoji lead, and then Unicode's order, which begins with faces.
+   * @param {Entry} entry
+   */
   function rank({ emoji, names }) {
     const known = [...names.flatMap((name) => name.split(/[_-]/)), ...(keywords.get(bare(emoji)) ?? [])];
     if (names.includes(whole)) return 0;

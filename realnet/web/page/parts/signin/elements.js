@@ -4,7 +4,10 @@
 import { base64 } from '../../lib/bytes.js';
 import { button, dialog, el, field, fill } from '../../lib/dom.js';
 
-/** @typedef {(title: string, text: Child, ...content: Child[]) => void} Screen showCard before a sign-in, showDialog after it */
+/**
+ * @typedef {(title: string, text: Child, ...content: Child[]) => void} Screen
+ *   showCard before a sign-in, showDialog after it
+ */
 /** @typedef {Required<Pick<Sent.Call, 'way' | 'proof'>>} Proof */
 
 /** @type {Screen} */

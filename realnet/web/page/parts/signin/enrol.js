@@ -1,4 +1,5 @@
-// Setting up an authenticator app or a passkey, and showing recovery codes. A sign-in does it on cards, and Settings in dialogs.
+// Setting up an authenticator app or a passkey, and showing recovery codes.
+// A sign-in does it on cards, and Settings in dialogs.
 
 /** @import { Proof, Screen } from './elements.js' */
 import { button, el, field, form, icon, thisDialog } from '../../lib/dom.js';

@@ -72,8 +72,8 @@ function showProofs(factors, task, proved) {
 }
 
 /**
- * needFreshProof takes the place of the present dialog until there is a proof. If the user closes it, or leaves for the provider, it
- * never returns. The date of the last proof only spares a question: the servers decide.
+ * needFreshProof takes the place of the present dialog until there is a proof. If the user closes it, or leaves for the
+ * provider, it never returns. The date of the last proof only spares a question: the servers decide.
  * @param {Task} task what to open after the provider
  */
 export async function needFreshProof(task = { name: 'ways' }) {
@@ -85,7 +85,12 @@ export async function needFreshProof(task = { name: 'ways' }) {
   $('dialog-title').focus();
 }
 
-/** runFresh is runNow for a command that needs a fresh proof. @param {Command} command @param {Passwords | null} [secrets] @param {Task} [task] */
+/**
+ * runFresh is runNow for a command that needs a fresh proof.
+ * @param {Command} command
+ * @param {Passwords | null} [secrets]
+ * @param {Task} [task]
+ */
 export function runFresh(command, secrets, task) {
   const isShown = thisDialog();
   return runNow(command, secrets).catch(async (error) => {

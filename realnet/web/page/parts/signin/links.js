@@ -1,5 +1,6 @@
 // A forgotten password, and choosing a new one with a reset link: /reset#NAME.CODE.
-// A personal invite is such a link for an account without a password, and has /welcome behind it. That changes only the words.
+// A personal invite is such a link for an account without a password, and has /welcome behind it.
+// That changes only the words.
 // An operator's rescue link, /rescue#NAME.CODE, signs in without any other proof.
 
 /** @import { Flow } from '../../chat/signin.js' */

@@ -31,7 +31,11 @@ async function newChallenge() {
 const descriptors = (factors) =>
   factors.filter((f) => f.passkey).map((f) => ({ type: 'public-key', id: fromBase64(f.credential ?? '') }));
 
-/** encoded is PublicKeyCredential.toJSON, which Safari 16.4 lacks. @param {Promise<Credential | null>} asking @param {string[]} fields of the response */
+/**
+ * encoded is PublicKeyCredential.toJSON, which Safari 16.4 lacks.
+ * @param {Promise<Credential | null>} asking
+ * @param {string[]} fields of the response
+ */
 async function encoded(asking, fields) {
   const { id, type, response } = /** @type {PublicKeyCredential} */ (
     await asking.catch((/** @type {Error} */ error) => {

@@ -8,8 +8,14 @@ import { Refusal } from '../../net/refusals.js';
 import { showCard } from '../../chat/signin.js';
 import { base64url, randomBytes, showDialog, textButton } from './elements.js';
 
-/** @typedef {{name: 'give up', why: string, address: string}} GiveUp address may hold an invite, so it must stay in this tab, like a trip's from */
-/** @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink', account: string, uid: number} | GiveUp} Task a dialog to return to */
+/**
+ * @typedef {{name: 'give up', why: string, address: string}} GiveUp
+ *   address may hold an invite, so it must stay in this tab, like a trip's from
+ */
+/**
+ * @typedef {{name: 'approve' | 'delete' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink', account:
+ *   string, uid: number} | GiveUp} Task a dialog to return to
+ */
 
 /**
  * @typedef {object} Purpose why the page leaves
@@ -20,11 +26,17 @@ import { base64url, randomBytes, showDialog, textButton } from './elements.js';
  * @property {boolean} [fresh] the provider is to ask who signs in, even if it knows the browser
  * @property {boolean} [repeated] the code of the first trip was spent without an answer
  */
-/** @typedef {Purpose & {state: string, verifier: string, device: string, from: string}} Trip from: the address that the page had */
+/**
+ * @typedef {Purpose & {state: string, verifier: string, device: string, from: string}} Trip
+ *   from: the address that the page had
+ */
 
 export const TRIP = 'provider trip'; // in sessionStorage, so only this tab can finish it
 
-/** noteUnlinked tells the next sign-in card that this browser's person has an account with a password. @param {'' | 'guest' | 'member'} role */
+/**
+ * noteUnlinked tells the next sign-in card that this browser's person has an account with a password.
+ * @param {'' | 'guest' | 'member'} role
+ */
 export const noteUnlinked = (role) => localStorage.setItem('unlinked', role);
 export const lastUnlinked = () => localStorage.getItem('unlinked');
 

@@ -27,7 +27,10 @@ export function showTrial() {
   );
 }
 
-/** takeTrip gives the trip that the address answers, once. An answer to any other might sign this browser in as a stranger. */
+/**
+ * takeTrip gives the trip that the address answers, once.
+ * An answer to any other might sign this browser in as a stranger.
+ */
 export function takeTrip() {
   /** @type {Trip | null} */
   const trip = JSON.parse(sessionStorage.getItem(TRIP) ?? 'null');
@@ -46,8 +49,10 @@ function proofOf({ verifier }) {
 }
 
 /**
- * repeatOnce is for a code that was spent without an answer, as when a leader dies. The provider knows the browser by now.
- * @param {Trip} trip @returns {(error: Refusal) => Promise<unknown>}
+ * repeatOnce is for a code that was spent without an answer, as when a leader dies.
+ * The provider knows the browser by now.
+ * @param {Trip} trip
+ * @returns {(error: Refusal) => Promise<unknown>}
  */
 const repeatOnce = (trip) => (error) =>
   error.code === 'E_PROOF_SPENT' && !trip.repeated
@@ -77,7 +82,12 @@ export async function giveUpAccount(task) {
   return (await directory()).deleteAccount(task.why, goOn, task);
 }
 
-/** greet speaks up if the person may have expected another account. @param {Trip} trip @param {Received.Reply} reply @param {() => void} enter */
+/**
+ * greet speaks up if the person may have expected another account.
+ * @param {Trip} trip
+ * @param {Received.Reply} reply
+ * @param {() => void} enter
+ */
 function greet({ invited, from }, { result }, enter) {
   const name = result?.label ?? '';
   const start = button('Start chatting', enter, '.primary');
@@ -117,7 +127,11 @@ function greet({ invited, from }, { result }, enter) {
   } else enter();
 }
 
-/** finishSignIn gives the address at which the page goes on, with a new device or without. @param {Trip | null} trip @returns {Promise<string>} */
+/**
+ * finishSignIn gives the address at which the page goes on, with a new device or without.
+ * @param {Trip | null} trip
+ * @returns {Promise<string>}
+ */
 export const finishSignIn = (trip) =>
   new Promise((goOn) => {
     if (!trip) {
@@ -151,7 +165,11 @@ export const finishSignIn = (trip) =>
       });
   });
 
-/** finishProof links the account or confirms its owner, and then calls resume. @param {Trip} trip @param {() => Promise<unknown>} resume */
+/**
+ * finishProof links the account or confirms its owner, and then calls resume.
+ * @param {Trip} trip
+ * @param {() => Promise<unknown>} resume
+ */
 export async function finishProof(trip, resume) {
   const title = trip.links ? 'Link your account' : 'Confirm that it is you';
   showDialog(title, `Parley is checking the answer of ${providerName()}.`);

@@ -1,4 +1,5 @@
-// The line above the text field that says what the user should still do about their account. It shows the most urgent thing.
+// The line above the text field that says what the user should still do about their account.
+// It shows the most urgent thing.
 
 import { button, el, fill } from '../../lib/dom.js';
 import { state, store, stored, teamName } from '../../lib/state.js';

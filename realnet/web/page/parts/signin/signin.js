@@ -1,4 +1,5 @@
-// All ways to sign in beyond a plain password: the company's provider, codes, passkeys and links. chat/on_demand.js loads this folder.
+// All ways to sign in beyond a plain password: the company's provider, codes, passkeys and links.
+// chat/on_demand.js loads this folder.
 
 /** @import { SignIn } from '../../net/servers.js' */
 /** @import { Task } from './provider.js' */
@@ -35,8 +36,10 @@ async function resume(task) {
 }
 
 /**
- * openPath is for a page that was opened at /reset, /rescue, /approve or /signin. It gives true if the session or the path has changed.
- * @param {SignIn} session @returns {Promise<boolean>}
+ * openPath is for a page that was opened at /reset, /rescue, /approve or /signin.
+ * It gives true if the session or the path has changed.
+ * @param {SignIn} session
+ * @returns {Promise<boolean>}
  */
 export async function openPath(session) {
   const signedInAs = session.code ? '' : session.identity.name;

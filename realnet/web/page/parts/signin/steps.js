@@ -15,7 +15,11 @@ import { lastUnlinked, leaveForProvider, providerName } from './provider.js';
 
 /**
  * showChoice is the first card of a team with company sign-in.
- * @param {string} title @param {Child} text @param {() => Purpose} purpose @param {() => unknown} usePassword @param {Child[]} more
+ * @param {string} title
+ * @param {Child} text
+ * @param {() => Purpose} purpose
+ * @param {() => unknown} usePassword
+ * @param {Child[]} more
  */
 export function showChoice(title, text, purpose, usePassword, ...more) {
   const { providerRequired } = state.hello.policy;
@@ -86,7 +90,11 @@ function askForCode(call, flow) {
   );
 }
 
-/** askToEnrol repeats the call with a new factor. One entry then stores that, and opens the device. @param {Sent.Call} call @param {Flow} flow */
+/**
+ * askToEnrol repeats the call with a new factor. One entry then stores that, and opens the device.
+ * @param {Sent.Call} call
+ * @param {Flow} flow
+ */
 function askToEnrol(call, flow) {
   const name = (call.login ?? call.signup ?? call.useReset)?.name ?? '';
   /** @type {Flow} */
@@ -121,7 +129,12 @@ function askToEnrol(call, flow) {
   );
 }
 
-/** showStep goes on after a password that was not enough. @param {string} code @param {Sent.Call} call @param {Flow} flow */
+/**
+ * showStep goes on after a password that was not enough.
+ * @param {string} code
+ * @param {Sent.Call} call
+ * @param {Flow} flow
+ */
 export async function showStep(code, call, flow) {
   await refreshPolicy();
   if (code === 'E_CODE_NEEDED') return askForCode(call, flow);

@@ -18,7 +18,12 @@ const day = new Intl.DateTimeFormat([], { dateStyle: 'medium' }).format;
 /** @param {Child} title @param {Child} text @param {Child[]} actions */
 const row = (title, text, ...actions) => el('li', el('p', el('b', title), ' ', el('small', text)), actions);
 
-/** action has a short label, and tells a screen reader the rest. @param {string} label @param {string} rest @param {() => unknown} run */
+/**
+ * action has a short label, and tells a screen reader the rest.
+ * @param {string} label
+ * @param {string} rest
+ * @param {() => unknown} run
+ */
 const action = (label, rest, run) => button([label, el('span.unseen', ` ${rest}`)], run);
 
 export function showWays() {

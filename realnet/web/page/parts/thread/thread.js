@@ -55,7 +55,12 @@ export class ThreadPane {
     };
   }
 
-  /** @param {Conversation} c @param {number} root @param {number | undefined} seq of a reply to go to @param {string} visit */
+  /**
+   * @param {Conversation} c
+   * @param {number} root
+   * @param {number | undefined} seq of a reply to go to
+   * @param {string} visit
+   */
   async show(c, root, seq, visit) {
     const from = /** @type {HTMLElement | null | undefined} */ (document.activeElement?.closest('#talk article'));
     if (from || c.id !== this.#conversation.id || root !== this.#root) this.#opener = Number(from?.dataset.seq) || 0;

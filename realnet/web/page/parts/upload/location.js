@@ -1,8 +1,9 @@
 // Removes from a photo or a video where it was taken.
 //
-// The bytes that tell it are overwritten where they stand. Nothing is encoded anew and nothing moves, so pixels, orientation and colours
-// stay, and so do the offsets by which HEIC, gain maps and motion photos find their parts. Those parts have metadata of their own, so
-// all of a photo is searched for the beginnings of Exif, XMP, IPTC and MP4 metadata.
+// The bytes that tell it are overwritten where they stand. Nothing is encoded anew and nothing moves, so pixels,
+// orientation and colours stay, and so do the offsets by which HEIC, gain maps and motion photos find their parts.
+// Those parts have metadata of their own, so all of a photo is searched for the beginnings of Exif, XMP, IPTC and MP4
+// metadata.
 
 const MAX_BYTES = 128 << 20; // that are read at once
 const MAX_XMP = 1 << 20;
@@ -37,7 +38,11 @@ const GPS_POINTER = 0x8825;
 const LAST_GPS_TAG = 31;
 const TYPE_BYTES = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8];
 
-/** eraseGPS leaves an empty directory. Like all erasers it says whether it has changed anything. @param {Uint8Array} bytes @param {number} at */
+/**
+ * eraseGPS leaves an empty directory. Like all erasers it says whether it has changed anything.
+ * @param {Uint8Array} bytes
+ * @param {number} at
+ */
 function eraseGPS(bytes, at) {
   const isSegment = bytes[at - 10] === 0xff && bytes[at - 9] === 0xe1; // of a JPEG: no wrong offset may reach beyond it
   const tiff = bytes.subarray(at, isSegment ? at - 8 + viewOf(bytes).getUint16(at - 8) : undefined);
@@ -73,7 +78,8 @@ function eraseGPS(bytes, at) {
   return true;
 }
 
-// ---- XMP is XML, so spaces can take the place of a property. A JPEG may cut it into segments, whose headers have the bytes 0 and 255.
+// ---- XMP is XML, so spaces can take the place of a property.
+// A JPEG may cut it into segments, whose headers have the bytes 0 and 255.
 
 const PLACE = String.raw`[\w-]{1,32}:(?:GPS\w*|Gps\w*|Latitude|Longt?itude|\w{0,16}Altitude|City|State|Country\w*|Location\w*|Sublocation)`;
 const PROPERTY = new RegExp(
@@ -93,7 +99,11 @@ function eraseXMP(bytes, at) {
 
 const IPTC_PLACES = [26, 27, 90, 92, 95, 100, 101];
 
-/** eraseResource skips a resource's header, which has a name of even length. @param {Uint8Array} bytes @param {number} at */
+/**
+ * eraseResource skips a resource's header, which has a name of even length.
+ * @param {Uint8Array} bytes
+ * @param {number} at
+ */
 const eraseResource = (bytes, at) => eraseIPTC(bytes, at + 6 + ((bytes[at + 6] + 2) & ~1) + 4);
 
 /** @param {Uint8Array} bytes @param {number} at */
@@ -108,7 +118,8 @@ function eraseIPTC(bytes, at) {
   return erased;
 }
 
-// ---- MP4 and QuickTime are trees of boxes (ISO/IEC 14496-12). Android writes the box ©xyz, and Apple an item with a key of its own.
+// ---- MP4 and QuickTime are trees of boxes (ISO/IEC 14496-12).
+// Android writes the box ©xyz, and Apple an item with a key of its own.
 
 /** @typedef {{name: string, whole: Uint8Array, content: Uint8Array}} MovieBox */
 
@@ -189,7 +200,8 @@ function crc32(bytes) {
 }
 
 /**
- * eraseInPNG also blanks the copies that ImageMagick makes of metadata: a text for each tag, and whole profiles, compressed.
+ * eraseInPNG also blanks the copies that ImageMagick makes of metadata: a text for each tag, and whole
+ * profiles, compressed.
  * @param {Uint8Array} bytes
  */
 function eraseInPNG(bytes) {
@@ -212,7 +224,10 @@ function eraseInPNG(bytes) {
   return true;
 }
 
-/** metadataOfMovie gives the places of the boxes that can have metadata. They may stand behind gigabytes of video. @param {Blob} blob */
+/**
+ * metadataOfMovie gives the places of the boxes that can have metadata. They may stand behind gigabytes of video.
+ * @param {Blob} blob
+ */
 async function metadataOfMovie(blob) {
   const parts = [];
   for (let at = 0, n = 0; at + 16 <= blob.size && n < MAX_BOXES; n++) {

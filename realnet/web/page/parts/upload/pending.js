@@ -1,5 +1,6 @@
 // Messages that the user has sent before their files were stored. The outbox holds them, and this file moves them on.
-// Every tab does so. Each move is a change of the box that finds nothing to do the second time, so a message is sent once.
+// Every tab does so. Each move is a change of the box that finds nothing to do the second time, so a
+// message is sent once.
 
 /** @import { Uploaded } from './store.js' */
 import { el, fill, isolated } from '../../lib/dom.js';
@@ -25,14 +26,22 @@ const idsIn = (lines) => lines.flatMap((line) => line.files ?? []).map((f) => f.
 /** versionOf changes when other files, or other uploads of them, are needed. @param {Line} line */
 const versionOf = (line) => [line.id, line.round, idsIn([line])].join();
 
-/** move takes a line out of those that are held, unless it has changed. @param {Line} line @param {(box: Box, line: Line) => void} place */
+/**
+ * move takes a line out of those that are held, unless it has changed.
+ * @param {Line} line
+ * @param {(box: Box, line: Line) => void} place
+ */
 const move = (line, place) =>
   update((b) => {
     const i = b.held.findIndex((held) => versionOf(held) === versionOf(line));
     if (i >= 0) place(b, b.held.splice(i, 1)[0]);
   });
 
-/** release lets the outbox send a line. The body has the names that the server has given the files. @param {Line} line @param {Uploaded[]} uploads */
+/**
+ * release lets the outbox send a line. The body has the names that the server has given the files.
+ * @param {Line} line
+ * @param {Uploaded[]} uploads
+ */
 const release = (line, uploads) =>
   move(line, (b, held) => {
     const files = uploads.map((u) => u.file);
@@ -76,7 +85,11 @@ function follow(now) {
 /** changeable gives a line whose files can still be removed. @param {Box | null} b @param {string} id */
 const changeable = (b, id) => b?.held.concat(b.failed).find((line) => line.id === id);
 
-/** removeFile takes one file out of a message, and with the last of its content the message itself. @param {string} id of the line @param {Attached} file */
+/**
+ * removeFile takes one file out of a message, and with the last of its content the message itself.
+ * @param {string} id of the line
+ * @param {Attached} file
+ */
 const removeFile = (id, file) =>
   update((b) => {
     const line = changeable(b, id);
@@ -90,7 +103,11 @@ const removeFile = (id, file) =>
     [b.held, b.failed] = [b.held, b.failed].map((lines) => lines.filter((other) => other.text));
   });
 
-/** showFiles puts tiles in the place of the lines that name a pending message's files. @param {HTMLElement} text @param {Line} line */
+/**
+ * showFiles puts tiles in the place of the lines that name a pending message's files.
+ * @param {HTMLElement} text
+ * @param {Line} line
+ */
 export async function showFiles(text, { id, code, words, files = [] }) {
   const tiles = files.map((f) =>
     renderTile(
@@ -120,7 +137,10 @@ async function unneeded() {
   return kept.filter((id) => !needed.includes(id));
 }
 
-/** sweep forgets files that nothing names. It looks twice, because a file is in neither place on its way from a draft to the outbox. */
+/**
+ * sweep forgets files that nothing names.
+ * It looks twice, because a file is in neither place on its way from a draft to the outbox.
+ */
 async function sweep() {
   const first = await unneeded();
   if (first.length === 0) return;

@@ -1,7 +1,7 @@
 // The way of an attached file: its location is removed, the browser keeps a copy, and one tab uploads it.
 //
-// Every tab wants every file uploaded, so nothing depends on the one in which it was attached. A lock for each file makes them take
-// turns, and the next one finds the answer in store.js.
+// Every tab wants every file uploaded, so nothing depends on the one in which it was attached.
+// A lock for each file makes them take turns, and the next one finds the answer in store.js.
 
 /** @import { Stored, Uploaded } from './store.js' */
 /** @import { Watcher } from './transfer.js' */
@@ -14,7 +14,13 @@ import { erase, read, write } from './store.js';
 import { UNREADABLE, idOf, newKey, transfer } from './transfer.js';
 
 // An upload that nobody has started is 'kept' or 'gone', as the browser still has its file or not.
-/** @typedef {{phase: 'waiting' | 'sending' | 'stored' | 'refused' | 'kept' | 'gone', fraction?: number, why?: string}} Status */
+/**
+ * @typedef {{
+ *   phase: 'waiting' | 'sending' | 'stored' | 'refused' | 'kept' | 'gone',
+ *   fraction?: number,
+ *   why?: string,
+ * }} Status
+ */
 
 const MAX_COPY = 256 << 20; // bytes
 
@@ -56,13 +62,17 @@ const reading = limited(1); // a photo is in memory meanwhile
 const drawing = limited(1);
 const sending = limited(2); // a browser opens only six connections to a server
 
-/** copyOf is needed because a private window would store only the path of a file. A large one might not fit into memory. @param {Blob} blob */
+/**
+ * copyOf is needed because a private window would store only the path of a file. A large one might not fit into memory.
+ * @param {Blob} blob
+ */
 const copyOf = (blob) =>
   blob.size > MAX_COPY
     ? blob
     : new Response(blob.stream(), { headers: { 'Content-Type': blob.type } }).blob().catch(() => blob);
 
-// A file's id is a position in the log, so a restore or a rollback gives it to another file. It counts only in its own history.
+// A file's id is a position in the log, so a restore or a rollback gives it to another file.
+// It counts only in its own history.
 async function currentHistory() {
   let history = '';
   await update((box) => {
@@ -83,7 +93,11 @@ export async function uploadBlob(blob, name, key, watcher) {
   return { file, history };
 }
 
-/** runOnFile gives a command that names a file, unless its id may mean another one. @param {'dropFile' | 'setPhoto'} verb @param {Uploaded} uploaded */
+/**
+ * runOnFile gives a command that names a file, unless its id may mean another one.
+ * @param {'dropFile' | 'setPhoto'} verb
+ * @param {Uploaded} uploaded
+ */
 export async function runOnFile(verb, { file, history }) {
   if (history !== (await currentHistory())) throw new Error('The servers have gone back to an older state. Try again.');
   const named = { file: idOf(file) };
@@ -130,7 +144,10 @@ class Upload {
       .then((blob) => (blob ? drawing(() => drawThumbnail(blob)) : null)));
   }
 
-  /** stored gives the file that the cluster has, from this round or a later one. It uploads it if need be, also after a refusal. */
+  /**
+   * stored gives the file that the cluster has, from this round or a later one.
+   * It uploads it if need be, also after a refusal.
+   */
   async stored(round = 0) {
     while (!this.#stored || this.#stored.round < round) this.#stored = await (this.#running ??= this.#run(round));
     return this.#stored;
@@ -163,7 +180,10 @@ class Upload {
     }
   }
 
-  /** store runs under the lock. Each round has a key of its own, as the last one may name a file that cannot be used. @param {number} round */
+  /**
+   * store runs under the lock. Each round has a key of its own, as the last one may name a file that cannot be used.
+   * @param {number} round
+   */
   async #store(round) {
     const { id, name } = this.attached;
     const old = await read('stored', id);
@@ -230,7 +250,10 @@ function end(id) {
   changed();
 }
 
-/** forget ends an upload in all tabs. It removes the file from the browser, and unless it was sent, from the cluster. @param {string} id */
+/**
+ * forget ends an upload in all tabs. It removes the file from the browser, and unless it was sent, from the cluster.
+ * @param {string} id
+ */
 export function forget(id, wasSent = false) {
   end(id);
   tabs.postMessage({ id });
@@ -243,5 +266,6 @@ export function forget(id, wasSent = false) {
 
 tabs.onmessage = ({ data: { id, status } }) => (status ? uploads.get(id)?.heard(status) : end(id));
 on('ended', () => [...uploads.keys()].forEach(end));
-// eslint-disable-next-line safari/scripts -- an iPhone does not ask. The tile then says that the file must be attached again
+// Where the browser does not ask, the tile later says that the file must be attached again.
+// eslint-disable-next-line safari/scripts -- an iPhone does not ask
 addEventListener('beforeunload', (event) => [...uploads.values()].some((u) => u.isAtRisk()) && event.preventDefault());

@@ -1,8 +1,12 @@
-// What the browser keeps of the files that the user has attached, until their message is sent. All tabs of an account share it.
+// What the browser keeps of the files that the user has attached, until their message is sent.
+// All tabs of an account share it.
 
 import { accountKey } from '../../lib/state.js';
 
-/** @typedef {{file: Received.File, history: string}} Uploaded what the cluster has answered to an upload. See WithFiles for history */
+/**
+ * @typedef {{file: Received.File, history: string}} Uploaded
+ *   what the cluster has answered to an upload. See WithFiles for history
+ */
 /** @typedef {Uploaded & {round: number}} Stored see WithFiles for round */
 /** @typedef {{bytes: Blob, stored: Stored}} Tables by the id of an Attached. Some private windows store no bytes */
 
@@ -35,7 +39,13 @@ function openDatabase() {
   });
 }
 
-/** @template T @param {keyof Tables} table @param {IDBTransactionMode} mode @param {(rows: IDBObjectStore) => IDBRequest<T>} use @returns {Promise<T>} */
+/**
+ * @template T
+ * @param {keyof Tables} table
+ * @param {IDBTransactionMode} mode
+ * @param {(rows: IDBObjectStore) => IDBRequest<T>} use
+ * @returns {Promise<T>}
+ */
 async function transact(table, mode, use, mayRepeat = true) {
   try {
     const transaction = (await (database ??= openDatabase())).transaction(table, mode);
@@ -55,10 +65,22 @@ async function transact(table, mode, use, mayRepeat = true) {
   }
 }
 
-/** read gives undefined also if the storage fails. @template {keyof Tables} T @param {T} table @param {string} id @returns {Promise<Tables[T] | undefined>} */
+/**
+ * read gives undefined also if the storage fails.
+ * @template {keyof Tables} T
+ * @param {T} table
+ * @param {string} id
+ * @returns {Promise<Tables[T] | undefined>}
+ */
 export const read = (table, id) => transact(table, 'readonly', (rows) => rows.get(id)).catch(() => undefined);
 
-/** write says whether the browser has taken the value. @template {keyof Tables} T @param {T} table @param {string} id @param {Tables[T]} value */
+/**
+ * write says whether the browser has taken the value.
+ * @template {keyof Tables} T
+ * @param {T} table
+ * @param {string} id
+ * @param {Tables[T]} value
+ */
 export const write = (table, id, value) =>
   transact(table, 'readwrite', (rows) => rows.put(value, id)).then(
     () => true,

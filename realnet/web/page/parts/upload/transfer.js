@@ -1,4 +1,5 @@
-// Sends the bytes of one file to a server, and to another one if that fails. It also has the words for what servers refuse.
+// Sends the bytes of one file to a server, and to another one if that fails.
+// It also has the words for what servers refuse.
 
 import { sleep, state } from '../../lib/state.js';
 import { explain } from '../../net/refusals.js';
@@ -51,8 +52,13 @@ export const idOf = ({ key }) => parseInt(key, 10);
 export const newKey = () => `${crypto.getRandomValues(new BigUint64Array(1))[0] / 2n + 1n}`;
 
 /**
- * post makes one request. Its status is 0 if no server has answered. Only XMLHttpRequest tells of progress in all browsers.
- * @param {string} address @param {string} path @param {Blob | null} body @param {number} tries before this one. Each doubles the patience @param {Watcher} watcher
+ * post makes one request. Its status is 0 if no server has answered.
+ * Only XMLHttpRequest tells of progress in all browsers.
+ * @param {string} address
+ * @param {string} path
+ * @param {Blob | null} body
+ * @param {number} tries before this one. Each doubles the patience
+ * @param {Watcher} watcher
  * @returns {Promise<{status: number, isWhole: boolean, answer: (Received.File & Partial<Refused>) | null}>}
  */
 function post(address, path, body, tries, { signal, onprogress }) {
@@ -86,7 +92,15 @@ function post(address, path, body, tries, { signal, onprogress }) {
   });
 }
 
-/** attempt asks before it sends a byte. @param {string} address @param {Blob} blob @param {string} name @param {string} key @param {number} tries @param {Watcher} watcher */
+/**
+ * attempt asks before it sends a byte.
+ * @param {string} address
+ * @param {Blob} blob
+ * @param {string} name
+ * @param {string} key
+ * @param {number} tries
+ * @param {Watcher} watcher
+ */
 async function attempt(address, blob, name, key, tries, watcher) {
   const checked = await post(address, `/api/files/check?size=${blob.size}&key=${key}`, null, tries, watcher);
   watcher.signal?.throwIfAborted();
@@ -96,8 +110,13 @@ async function attempt(address, blob, name, key, tries, watcher) {
 }
 
 /**
- * transfer returns when the cluster has stored a file, however long the connection is away. Its errors have a sentence for the user.
- * @param {Blob} blob @param {string} name @param {string} key @param {Watcher} watcher @returns {Promise<Received.File>}
+ * transfer returns when the cluster has stored a file, however long the connection is away.
+ * Its errors have a sentence for the user.
+ * @param {Blob} blob
+ * @param {string} name
+ * @param {string} key
+ * @param {Watcher} watcher
+ * @returns {Promise<Received.File>}
  */
 export async function transfer(blob, name, key, watcher) {
   const { signal, onwait } = watcher;

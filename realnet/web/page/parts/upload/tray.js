@@ -95,7 +95,8 @@ function whyNot(file) {
 const inWords = (names) =>
   listed([...names.slice(0, 3).map(isolated), ...(names.length > 3 ? [`${names.length - 3} more`] : [])]);
 
-// A Tray belongs to one composer. The draft has its files, so they stay with their conversation, and all tabs show them.
+// A Tray belongs to one composer.
+// The draft has its files, so they stay with their conversation, and all tabs show them.
 export class Tray {
   #list = el('ul.tiles', { ariaLabel: 'Attached files' });
   #problems = el('div.problems', { role: 'alert' });
@@ -157,7 +158,11 @@ export class Tray {
     return !why;
   }
 
-  /** add attaches files, and begins to upload them. @param {File[]} files @param {File[]} folders those of them that are folders */
+  /**
+   * add attaches files, and begins to upload them.
+   * @param {File[]} files
+   * @param {File[]} folders those of them that are folders
+   */
   async add(files, folders = []) {
     if (files.length === 0 || !this.#mayAdd()) return;
     const [c, root] = [this.#conversation, this.#root];

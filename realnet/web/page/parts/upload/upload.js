@@ -1,4 +1,5 @@
-// Sending files. This file starts once the page runs: it gives each composer a tray, and takes what the user pastes or drops.
+// Sending files. This file starts once the page runs: it gives each composer a tray, and takes what the
+// user pastes or drops.
 // tray.js shows a draft's files, queue.js uploads them, and pending.js lets their message go when they are stored.
 
 /** @import { Watcher } from './transfer.js' */
@@ -83,7 +84,10 @@ function pasted(event) {
   pane.tray.add(files.map(dated), folders);
 }
 
-/** carriesFiles also keeps the browser from opening a dropped file in the place of the page. @param {DragEvent} event */
+/**
+ * carriesFiles also keeps the browser from opening a dropped file in the place of the page.
+ * @param {DragEvent} event
+ */
 function carriesFiles(event) {
   const carries =
     !isOwnDrag &&
@@ -114,8 +118,10 @@ function dropped(event) {
 }
 
 /**
- * setPhoto makes the middle of a picture the user's photo. It is drawn anew, so it has no metadata. Errors have a sentence for the user.
- * @param {Blob} picture @param {Watcher} watcher
+ * setPhoto makes the middle of a picture the user's photo. It is drawn anew, so it has no metadata.
+ * Errors have a sentence for the user.
+ * @param {Blob} picture
+ * @param {Watcher} watcher
  */
 export async function setPhoto(picture, watcher = {}) {
   if (!(state.hello.levelInForce >= 7)) throw new Refusal('E_OLDER_SERVER');

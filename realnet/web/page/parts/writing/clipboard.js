@@ -1,7 +1,19 @@
-// Turns what another program has copied into the marks of a message. The content policy lets no string become elements, not even in a
-// DOMParser. So this file reads the tags itself, and its result is only ever text in a field.
+// Turns what another program has copied into the marks of a message. The content policy lets no string become elements,
+// not even in a DOMParser. So this file reads the tags itself, and its result is only ever text in a field.
 
-/** @typedef {{tag: string, marks: string, href: string, code: boolean, spaces: boolean, skip: boolean, cell: boolean, quote: boolean, list?: {depth: number, next: number}}} Context what holds within an element */
+/**
+ * @typedef {{
+ *   tag: string,
+ *   marks: string,
+ *   href: string,
+ *   code: boolean,
+ *   spaces: boolean,
+ *   skip: boolean,
+ *   cell: boolean,
+ *   quote: boolean,
+ *   list?: {depth: number, next: number},
+ * }} Context what holds within an element
+ */
 /** @typedef {{text: string, marks?: string, href?: string, code?: boolean}} Run without marks, it stands for a tag */
 
 const MAX_HTML = 4e6; // characters
@@ -55,7 +67,11 @@ function enter(outer, tag, attributes) {
   };
 }
 
-/** runsOf gives the pieces of text that each have one look. @param {string} html @param {boolean} hasTable otherwise tables are only layout */
+/**
+ * runsOf gives the pieces of text that each have one look.
+ * @param {string} html
+ * @param {boolean} hasTable otherwise tables are only layout
+ */
 function runsOf(html, hasTable) {
   /** @type {Run[]} */
   const runs = [];
@@ -105,7 +121,12 @@ function runsOf(html, hasTable) {
   return runs;
 }
 
-/** withMarks leaves out a style that begins or ends within a word, where its marks would show. @param {Run} run @param {number} i @param {Run[]} runs */
+/**
+ * withMarks leaves out a style that begins or ends within a word, where its marks would show.
+ * @param {Run} run
+ * @param {number} i
+ * @param {Run[]} runs
+ */
 function withMarks({ text, marks = '', href, code }, i, runs) {
   const words = text.trim();
   if (!words || (!marks && !href && !code)) return text;
@@ -127,14 +148,22 @@ function withMarks({ text, marks = '', href, code }, i, runs) {
   return before + (fits ? marks + inner + [...marks].reverse().join('') : inner) + after;
 }
 
-/** hasLettersOf says whether text has all letters and digits of other, in their order. @param {string} text @param {string} other */
+/**
+ * hasLettersOf says whether text has all letters and digits of other, in their order.
+ * @param {string} text
+ * @param {string} other
+ */
 function hasLettersOf(text, other) {
   const lower = text.toLowerCase();
   let at = 0;
   return (other.toLowerCase().match(/[\p{L}\p{N}]/gu) ?? []).every((letter) => (at = lower.indexOf(letter, at) + 1));
 }
 
-/** pastedText gives plain itself unless html says more. If the two disagree, plain wins, and gets the addresses. @param {string} plain @param {string} html */
+/**
+ * pastedText gives plain itself unless html says more. If the two disagree, plain wins, and gets the addresses.
+ * @param {string} plain
+ * @param {string} html
+ */
 export function pastedText(plain, html) {
   if (html.length > MAX_HTML || /^\s*https?:\S+\s*$/.test(plain)) return plain;
   const lines = plain.trim().split('\n');

@@ -10,13 +10,23 @@ export { showHelp };
 /** @param {Event} event */
 const fieldOf = ({ target }) => (target instanceof HTMLTextAreaElement && target.closest('.composer') ? target : null);
 
-/** replace selects the new text, without so many characters at each end. @param {HTMLTextAreaElement} input @param {number} start @param {number} end @param {string} text */
+/**
+ * replace selects the new text, without so many characters at each end.
+ * @param {HTMLTextAreaElement} input
+ * @param {number} start
+ * @param {number} end
+ * @param {string} text
+ */
 function replace(input, start, end, text, margin = 0) {
   typeInto(input, text, start, end);
   input.setSelectionRange(start + margin, start + text.length - margin);
 }
 
-/** endStyle steps over the mark that the same key has put behind the caret. Behind a space, that would end no style. @param {HTMLTextAreaElement} input @param {string} mark */
+/**
+ * endStyle steps over the mark that the same key has put behind the caret. Behind a space, that would end no style.
+ * @param {HTMLTextAreaElement} input
+ * @param {string} mark
+ */
 function endStyle(input, mark) {
   const { value, selectionEnd: caret } = input;
   const start = value.slice(0, caret).trimEnd().length;
@@ -25,7 +35,11 @@ function endStyle(input, mark) {
   else input.setSelectionRange(caret + 1, caret + 1);
 }
 
-/** toggleStyle takes whole words, and each line by itself, because a style holds only so. @param {HTMLTextAreaElement} input @param {string} mark */
+/**
+ * toggleStyle takes whole words, and each line by itself, because a style holds only so.
+ * @param {HTMLTextAreaElement} input
+ * @param {string} mark
+ */
 function toggleStyle(input, mark) {
   const { value } = input;
   let { selectionStart: start, selectionEnd: end } = input;
