@@ -102,7 +102,8 @@ export class Composer {
    *   whose messages it replies to and edits
    */
   constructor(timeline) {
-    if (++composers === 1)
+    composers++;
+    if (composers === 1)
       [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
     this.#timeline = timeline;
     timeline.composer = this;

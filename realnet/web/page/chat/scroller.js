@@ -15,7 +15,8 @@ let scrollers = 0;
 export class Scroller {
   element = el('section.scroller', { tabIndex: 0 });
   view = new View(); // the timeline replaces it
-  idPrefix = scrollers++ ? `m${scrollers}-` : 'm'; // another timeline may show the same messages
+  #number = ++scrollers;
+  idPrefix = this.#number > 1 ? `m${this.#number}-` : 'm'; // another timeline may show the same messages
   isFlicked = watchFlicks(this.element);
   #size = { width: 0, height: 0 }; // when it was last laid out
   #restPx = 0;

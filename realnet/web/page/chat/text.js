@@ -229,8 +229,11 @@ export const fold = (text) => text.normalize('NFKD').replace(/\p{M}/gu, '').toLo
 let lists;
 
 /** listed is "ada, bob, and cy". @param {string[]} names */
-export const listed = (names) =>
-  names.length < 2 ? names.join() : (lists ??= new Intl.ListFormat('en')).format(names);
+export function listed(names) {
+  if (names.length < 2) return names.join();
+  lists ??= new Intl.ListFormat('en');
+  return lists.format(names);
+}
 
 /** @param {Intl.DateTimeFormatOptions} options @returns {(date?: number | Date) => string} */
 function dateFormat(options) {

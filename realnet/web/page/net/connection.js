@@ -361,7 +361,8 @@ function takePushes(pushes) {
     if (push.typist) emit('typist', push.typist);
     if (!push.event) continue; // only events have numbers to acknowledge
     const { n, kind, index, conversation, to } = push.event;
-    if (n !== ++feed.n) return drop('The server has skipped an event.');
+    feed.n++;
+    if (n !== feed.n) return drop('The server has skipped an event.');
     if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
     // an author waits for the mark, or a notice would be shown again after a reload

@@ -208,12 +208,13 @@ function eraseInPNG(bytes) {
   const view = viewOf(bytes);
   /** @type {Uint8Array[]} each with its type, and without length and checksum */
   const chunks = [];
-  for (
-    let at = 8, end;
-    at + 12 <= bytes.length && (end = at + 8 + view.getUint32(at)) + 4 <= bytes.length;
-    at = end + 4
-  )
+  let at = 8;
+  while (at + 12 <= bytes.length) {
+    const end = at + 8 + view.getUint32(at);
+    if (end + 4 > bytes.length) break;
     chunks.push(bytes.subarray(at + 4, end));
+    at = end + 4;
+  }
   const beginning = (/** @type {RegExp} */ pattern) => chunks.filter((chunk) => pattern.test(textAt(chunk, 0, 32)));
   const changed = beginning(/^(eXIf|iTXt|tEXt)/).filter(erase);
   if (changed.length + beginning(/^(tEXt|zTXt|iTXt)exif:GPS/).length === 0) return false;

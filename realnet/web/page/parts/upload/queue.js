@@ -48,7 +48,8 @@ function limited(n) {
   const waiting = [];
   /** @template T @param {() => Promise<T>} task */
   return async (task) => {
-    if (--n < 0) await new Promise((resolve) => waiting.push(resolve));
+    n--;
+    if (n < 0) await new Promise((resolve) => waiting.push(resolve));
     try {
       return await task();
     } finally {

@@ -146,7 +146,8 @@ export async function transfer(blob, name, key, watcher) {
       .arrayBuffer()
       .catch(() => Promise.reject(new Error(UNREADABLE)));
     const why = answer?.why;
-    if (status === 503 && isWhole && ++wasted === MAX_WASTED)
+    if (status === 503 && isWhole) wasted++;
+    if (wasted === MAX_WASTED)
       throw new Error(`The servers do not store it${why ? ` (${why})` : ''}. Try again later, or tell an operator.`);
     onwait?.(why ? `Trying again: ${why}` : 'Trying again…');
     await sleep(Math.min(250 * 2 ** tries, 5000));

@@ -105,12 +105,18 @@ function runsOf(html, hasTable) {
     else if (tag === 'br' || tag === 'table') gap += '\n';
     else if (/^(p|div|li|[ou]l|h\d|tr|td|d[dt]|pre|blockquote)$/.test(tag)) gap ||= '\n';
     if (closes && /^(li|h[1-6])$/.test(tag)) marker = ''; // an empty one must not mark the next text
-    if (tag === 'li' && !closes) marker = '    '.repeat(list?.depth ?? 0) + (list?.next ? `${list.next++}. ` : '- ');
+    if (tag === 'li' && !closes) {
+      marker = '    '.repeat(list?.depth ?? 0) + (list?.next ? `${list.next}. ` : '- ');
+      if (list?.next) list.next++;
+    }
     if (/^h[1-6]$/.test(tag) && !closes) marker = `${'#'.repeat(Number(tag[1]))} `;
     if (hasTable && /^t([dhr]|able)$/.test(tag)) {
       if (tag === 'table') rows = columns = 0;
-      else if (tag === 'tr') runs.push({ text: !closes ? '\n|' : rows++ ? '' : `\n|${' --- |'.repeat(columns)}` });
-      else if (closes) runs.push({ text: ' |' });
+      else if (tag === 'tr' && !closes) runs.push({ text: '\n|' });
+      else if (tag === 'tr') {
+        runs.push({ text: rows ? '' : `\n|${' --- |'.repeat(columns)}` });
+        rows++;
+      } else if (closes) runs.push({ text: ' |' });
       else [columns, gap] = [columns + 1, '\n'];
     }
     const depth = closes ? open.findLastIndex((o) => o.tag === tag) : 0;
