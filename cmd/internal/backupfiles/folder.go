@@ -362,6 +362,26 @@ func (l listing) has(f chat.File) bool {
 	return there && size == f.Size
 }
 
+// add notes a copy or a draft of one.
+func (l listing) add(folder, name string, size int64) {
+	whole := path.Join(folder, name)
+	if final, isDraft := place.Draft(name); isDraft {
+		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
+			l.drafts[key] = append(l.drafts[key], whole)
+		}
+		return
+	}
+	bare, encrypted := strings.CutSuffix(whole, encryptedSuffix)
+	key, ok := chat.ParseFileKey(path.Base(bare))
+	if !ok || bare != nameOf(FolderName, key) { // a restore would not find it under this name
+		return
+	}
+	l.sizes[key] = size
+	if encrypted {
+		l.encrypted[key] = true
+	}
+}
+
 func (d Folder) list(ctx context.Context) (listing, error) {
 	l := listing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
 	parts, err := d.Place.List(ctx, FolderName)
@@ -378,18 +398,7 @@ func (d Folder) list(ctx context.Context) (listing, error) {
 			return l, err
 		}
 		for _, e := range entries {
-			whole := path.Join(folder, e.Name)
-			bare, encrypted := strings.CutSuffix(whole, encryptedSuffix)
-			if name, is := place.Draft(e.Name); is {
-				if key, ok := chat.ParseFileKey(strings.TrimSuffix(name, encryptedSuffix)); ok {
-					l.drafts[key] = append(l.drafts[key], whole)
-				}
-			} else if key, ok := chat.ParseFileKey(path.Base(bare)); ok && bare == nameOf(FolderName, key) {
-				l.sizes[key] = e.Size
-				if encrypted {
-					l.encrypted[key] = true
-				}
-			}
+			l.add(folder, e.Name, e.Size)
 		}
 	}
 	return l, nil

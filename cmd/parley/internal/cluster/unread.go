@@ -39,16 +39,7 @@ func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
 }
 
 func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
-	var wanted wantedMessages
-	for i := range events {
-		if e := &events[i]; e.HasText() {
-			wanted.add(e, e.Seq)
-			if e.Quote != nil {
-				wanted.add(e, e.ReplyTo)
-			}
-		}
-	}
-	present, err := r.session.lookUp(ctx, wanted)
+	present, err := r.session.lookUp(ctx, shownOrQuoted(events))
 	if err != nil {
 		return err
 	}
@@ -57,28 +48,52 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 	for i := range events {
 		e := &events[i]
 		now, found := present[event.Place{Members: e.Members, Seq: e.Seq}]
-		if !e.HasText() || !found || now.Date != e.Date || now.From != e.From { // a restore gives numbers to other messages
+		isSame := found && now.Date == e.Date && now.From == e.From // a restore gives numbers to other messages
+		if !e.HasText() || !isSame {
 			continue
 		}
 		if e.InRoom() {
 			e.Names[0] = now.Names[0] // it may have been renamed
 		}
-		for _, now := range []event.Event{now, present[event.Place{Members: e.Members, Seq: e.ReplyTo}]} {
-			now.Epoch, now.Former = e.Epoch, e.Former
-			if !blocks.hideEdit(ctx, &now) {
-				if now.Edited {
-					e.Follow(&now)
-				}
-			} else if had := *e; had.Follow(&now) && blocks.err == nil && !r.session.belowTeams(ctx) { // its text is erased, as in a feed
-				now.Body, now.Files = chat.ReplacedBody, nil
-				e.Follow(&now)
-			}
-		}
+		quoted := present[event.Place{Members: e.Members, Seq: e.ReplyTo}]
+		r.followEdit(ctx, e, now, &blocks)
+		r.followEdit(ctx, e, quoted, &blocks)
 		blocks.dropMention(ctx, e)
 	}
 	r.session.dropNewerMentions(ctx, events)
 	r.Inbox.Revise(events)
 	return blocks.err
+}
+
+// shownOrQuoted lists the messages whose texts the events have.
+func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
+	for i := range events {
+		if e := &events[i]; e.HasText() {
+			wanted.add(e, e.Seq)
+			if e.Quote != nil {
+				wanted.add(e, e.ReplyTo)
+			}
+		}
+	}
+	return wanted
+}
+
+// followEdit gives e the present text of a message that it shows or quotes. If this account must not see the edit,
+// the older text is erased, as in a feed.
+func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event, blocks *blockList) {
+	if !now.Edited {
+		return
+	}
+	now.Epoch, now.Former = e.Epoch, e.Former
+	if blocks.hideEdit(ctx, &now) {
+		trial := *e
+		outdated := trial.Follow(&now)
+		if !outdated || blocks.err != nil || r.session.belowTeams(ctx) {
+			return
+		}
+		now.Body, now.Files = chat.ReplacedBody, nil
+	}
+	e.Follow(&now)
 }
 
 // complete prepares events that have just come for the inbox and the screen.

@@ -47,44 +47,65 @@ var lead = regexp.MustCompile(`^(?:(?i:from|in):|[(\["'*_~]*)(?:@?[\w.-]+,)*`)
 
 // completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, rooms, and emoji after a colon.
 func (d Dialogue) completions(line string, pos int, names func(prefix string) []string) []string {
-	word, first := wordBefore(line, pos)
-	front, mark := lead.FindString(word), ""
-	if word = word[len(front):]; word != "" && strings.ContainsRune(`\/@:`, rune(word[0])) {
-		mark, word = word[:1], word[1:]
-	}
+	whole, first := wordBefore(line, pos)
+	front, mark, word := splitWord(whole)
 	var fit []string
-	switch verb := d.verbBefore(line[:pos]); {
+	switch {
+	case mark == "":
+		var completes bool
+		if fit, completes = d.bareCompletions(line[:pos], front, word, names); !completes {
+			return nil
+		}
 	case mark == ":":
 		for _, name := range emoji.Names(strings.ToLower(word)) {
 			fit = append(fit, name+":")
 		}
-	case mark == "" && word != "" && !chat.IsRoom(word) && verb.Emoji:
-		fit = emoji.Names(strings.ToLower(word))
-	case mark == "" && front == "" && !chat.IsRoom(word) && len(verb.Words) > 0:
-		fit = slices.DeleteFunc(slices.Clone(verb.Words), func(choice string) bool { return !strings.HasPrefix(choice, word) })
-	case d.mode == atWork && mark == "" && (d.roomFollows(line[:pos]) || strings.EqualFold(front, "in:")):
-		fit = names(format.Room(word))
-	case mark == "" && (d.mode == atText && !chat.IsRoom(word) || word == "" && !strings.EqualFold(front, "from:") && !strings.HasSuffix(front, ",")):
-		return nil
-	case mark == "" || mark == "@":
+	case mark == "@":
 		fit = names(word)
-		for _, all := range wordsForAll {
-			if mark == "@" && word != "" && format.HasMembers(d.to) && strings.HasPrefix(all, word) {
-				fit = append(fit, all)
-			}
+		if word != "" && format.HasMembers(d.to) {
+			fit = append(fit, withPrefix(wordsForAll, word)...)
 		}
-	case first && front == "" && d.mode == atWork:
-		for _, name := range d.verbs.names() {
-			if strings.HasPrefix(name, word) {
-				fit = append(fit, name)
-			}
-		}
+	case first && front == "" && d.mode == atWork: // the mark of a command
+		fit = withPrefix(d.verbs.names(), word)
 	}
 	list := make([]string, len(fit))
 	for i, name := range fit {
 		list[i] = front + mark + name
 	}
 	return list
+}
+
+// splitWord parts "(@bo" into its lead, the mark that says what kind of word it is, and the rest. Each may be empty.
+func splitWord(whole string) (front, mark, word string) {
+	front = lead.FindString(whole)
+	word = whole[len(front):]
+	if word != "" && strings.ContainsRune(`\/@:`, rune(word[0])) {
+		return front, word[:1], word[1:]
+	}
+	return front, "", word
+}
+
+// bareCompletions completes a word without a mark, whose kind only the line before it shows.
+// It reports false where Tab completes nothing.
+func (d Dialogue) bareCompletions(line, front, word string, names func(prefix string) []string) ([]string, bool) {
+	verb, isRoom := d.verbBefore(line), chat.IsRoom(word)
+	wantsRoom := d.mode == atWork && (d.roomFollows(line) || strings.EqualFold(front, "in:"))
+	wantsPerson := strings.EqualFold(front, "from:") || strings.HasSuffix(front, ",")
+	switch {
+	case verb.Emoji && word != "" && !isRoom:
+		return emoji.Names(strings.ToLower(word)), true
+	case len(verb.Words) > 0 && front == "" && !isRoom:
+		return withPrefix(verb.Words, word), true
+	case wantsRoom:
+		return names(format.Room(word)), true
+	case d.mode == atText && !isRoom, word == "" && !wantsPerson:
+		return nil, false
+	}
+	return names(word), true
+}
+
+func withPrefix(choices []string, prefix string) []string {
+	return slices.DeleteFunc(slices.Clone(choices), func(choice string) bool { return !strings.HasPrefix(choice, prefix) })
 }
 
 // vanishes says whether a line comes back as a message, and so must not stay where it was typed: the

@@ -356,36 +356,44 @@ func typedActions(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 // listActions gives the last actions; limit 0 is all. all is the command for that.
 func listActions(limit int, all string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		actions, more, err := fetchActions(ctx, s, limit)
 		var rows [][]string
-		for q := (replica.ListActions{}); ; {
-			q.Limit = max(limit-len(rows), 0)
-			reply, err := s.Query(ctx, q, problem.Details{})
-			page, err := listOf(reply.Actions, err)
-			if err != nil {
-				return r, err
-			}
-			for _, one := range page.Actions {
-				by := safe.Text(one.By)
-				if by == "" {
-					by = "an operator" // no account's name has a space
-				}
-				r.Add(actionJSON{1, "action", one.Index, render.TimeJSON(one.Date), one.By, one.By == "", one.Kind, one.Text}, "")
-				rows = append(rows, []string{time.UnixMilli(one.Date).Format("2006-01-02 15:04"), by, safe.Text(one.Text)})
-			}
-			if q.Before = page.Next; q.Before == 0 {
-				break
-			}
-			if len(rows) == limit {
-				r.Notes = []string{"there are older ones: " + all}
-				break
-			}
+		for _, a := range actions {
+			r.Add(actionJSON{1, "action", a.Index, render.TimeJSON(a.Date), a.By, a.By == "", a.Kind, a.Text}, "")
+			by := cmp.Or(safe.Text(a.By), "an operator") // no account's name has a space
+			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(a.Text)})
+		}
+		if err != nil {
+			return r, err
 		}
 		for i, line := range overview.Table(rows) {
 			r.Lines[i].Text = line
 		}
-		if len(rows) == 0 {
+		switch {
+		case len(actions) == 0:
 			r.Notes = []string{"the record is empty"}
+		case more:
+			r.Notes = []string{"there are older ones: " + all}
 		}
 		return r, nil
+	}
+}
+
+// fetchActions collects pages up to the limit, and says whether there are more. With an error it returns what it has.
+func fetchActions(ctx context.Context, s *cluster.Session, limit int) (list []chat.Action, more bool, _ error) {
+	var q replica.ListActions
+	for {
+		q.Limit = max(limit-len(list), 0)
+		reply, err := s.Query(ctx, q, problem.Details{})
+		page, err := listOf(reply.Actions, err)
+		if err != nil {
+			return list, false, err
+		}
+		list = append(list, page.Actions...)
+		more = page.Next != 0
+		if !more || len(list) == limit {
+			return list, more, nil
+		}
+		q.Before = page.Next
 	}
 }

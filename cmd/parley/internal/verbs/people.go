@@ -195,31 +195,45 @@ func ownProfile(texts map[string]string) cluster.Job {
 			return r, &problem.Error{Exit: exit.Protocol, Text: "the server's answer does not have your profile"}
 		}
 		me := personObject(page.List[0])
-		var parts chat.ProfileParts
-		for _, part := range profileParts {
-			if text, given := texts[part.word]; given {
-				parts, *part.in(&me) = parts|part.bit, strings.TrimSpace(text)
-				if err := part.check(*part.in(&me)); err != nil {
-					return r, err
-				}
-			}
-		}
-		if path, given := texts[photoWord]; given {
-			reply, key, err := setPhoto(ctx, s, path)
-			if err != nil {
-				return r, err
-			}
-			me.Pos, me.Photo = uint64(reply.Pos.Index), photoKey(key)
-		}
-		if parts != 0 {
-			reply, err := s.Decide(ctx, chat.SetProfile{Parts: parts, DisplayName: me.DisplayName, Title: me.Title, Status: me.Status}, problem.Details{})
-			if err != nil {
-				return r, err
-			}
-			me.Pos = uint64(reply.Pos.Index)
+		if err := changeProfile(ctx, s, &me, texts); err != nil {
+			return r, err
 		}
 		return cluster.JobResult{Lines: []cluster.JobLine{{Object: me, Text: me.profileText()}}, Pos: me.Pos}, nil
 	}
+}
+
+// changeProfile makes the changes in the cluster, and in me. It checks the texts first, so a bad one changes no photo.
+func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, texts map[string]string) error {
+	var parts chat.ProfileParts
+	for _, part := range profileParts {
+		text, given := texts[part.word]
+		if !given {
+			continue
+		}
+		text = strings.TrimSpace(text)
+		if err := part.check(text); err != nil {
+			return err
+		}
+		*part.in(me) = text
+		parts |= part.bit
+	}
+	if path, given := texts[photoWord]; given {
+		reply, key, err := setPhoto(ctx, s, path)
+		if err != nil {
+			return err
+		}
+		me.Pos, me.Photo = uint64(reply.Pos.Index), photoKey(key)
+	}
+	if parts == 0 {
+		return nil
+	}
+	set := chat.SetProfile{Parts: parts, DisplayName: me.DisplayName, Title: me.Title, Status: me.Status}
+	reply, err := s.Decide(ctx, set, problem.Details{})
+	if err != nil {
+		return err
+	}
+	me.Pos = uint64(reply.Pos.Index)
+	return nil
 }
 
 // profileText has a line for each fact.

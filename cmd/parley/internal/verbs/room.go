@@ -85,25 +85,7 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.RangeArgs(1+v.least, 1+v.most)),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			do, err := v.job(format.Room(list[0]), list[1:], private)
-			if err != nil {
-				return err
-			}
-			name, question := v.grantsTo(list[1:])
-			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
-				var meant cluster.Person
-				if name != "" {
-					if meant, err = confirmPerson(ctx, s, name, question); err != nil {
-						return cluster.JobResult{}, err
-					}
-				}
-				if s.CanAsk() {
-					if _, err := confirmed(ctx, s, v.warning(format.Room(list[0]), name), cluster.Consent{}); err != nil {
-						return cluster.JobResult{}, err
-					}
-				}
-				return do(meant)(ctx, s)
-			})
+			return v.run(cmd.Context(), a, format.Room(list[0]), list[1:], private)
 		},
 	}
 	if v.op == chat.CreateRoom {
@@ -120,6 +102,35 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 		}
 	}
 	return cmd
+}
+
+// run is parley room join and the like. It checks the words before it connects, and asks before it changes anything.
+func (v roomVerb) run(ctx context.Context, a *app.App, room string, words []string, private bool) error {
+	do, err := v.job(room, words, private)
+	if err != nil {
+		return err
+	}
+	return runSingle(ctx, a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		meant, err := v.askFirst(ctx, s, room, words)
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		return do(meant)(ctx, s)
+	})
+}
+
+// askFirst has the user confirm who is meant, if the verb grants something, and then the verb's consequences.
+func (v roomVerb) askFirst(ctx context.Context, s *cluster.Session, room string, words []string) (meant cluster.Person, err error) {
+	name, question := v.grantsTo(words)
+	if name != "" {
+		if meant, err = confirmPerson(ctx, s, name, question); err != nil {
+			return meant, err
+		}
+	}
+	if s.CanAsk() {
+		_, err = confirmed(ctx, s, v.warning(room, name), cluster.Consent{})
+	}
+	return meant, err
 }
 
 // typed is \join and the like. Most are about the room in the prompt unless they name another.
@@ -347,22 +358,30 @@ func listMembers(room string) cluster.Job {
 			unclaimed = s.Unclaimed(ctx, names)
 		}
 		for _, m := range l.Members {
-			text := safe.Text(m.Name)
-			if m.Owner {
-				text += " (owner)"
+			object := render.MemberJSON{
+				V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID),
+				Role: format.Role(m.Owner), Suspended: m.Suspended, Guest: m.Guest,
 			}
-			if m.Guest && onScreen {
-				text += " (guest)"
-			}
-			if m.Suspended && onScreen {
-				text += " (suspended)"
-			}
-			if slices.Contains(unclaimed, m.Name) {
-				text += " (" + notHereYet + ")"
-			}
-			r.Add(render.MemberJSON{V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID), Role: format.Role(m.Owner),
-				Suspended: m.Suspended, Guest: m.Guest}, text)
+			r.Add(object, memberText(m, onScreen, unclaimed))
 		}
 		return r, nil
 	}
+}
+
+// memberText is a member's name with its labels, such as "ada (owner)".
+func memberText(m chat.RoomMember, onScreen bool, unclaimed []string) string {
+	text := safe.Text(m.Name)
+	if m.Owner {
+		text += " (owner)"
+	}
+	if m.Guest && onScreen {
+		text += " (guest)"
+	}
+	if m.Suspended && onScreen {
+		text += " (suspended)"
+	}
+	if slices.Contains(unclaimed, m.Name) {
+		text += " (" + notHereYet + ")"
+	}
+	return text
 }

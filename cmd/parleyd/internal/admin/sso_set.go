@@ -77,22 +77,13 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 		return err
 	}
 	set := chat.SetProvider{Provider: p}
-	isNew := p.Issuer != old.Issuer || p.ClientID != old.ClientID || openid.OptionsOf(p).SecretMark != openid.OptionsOf(old).SecretMark
-	if isNew { // all else can be changed while the provider is away
+	if changesClient(old, p) { // all else can be changed while the provider is away
 		if _, err := askProvider(ctx, f.data, &wire.ProviderRequest{Check: chat.EncodeCommand(set), Secret: secret}); err != nil {
 			return err
 		}
 	}
-	if old.Issuer != "" && p.Issuer != old.Issuer {
-		if err := f.confirmLockOut(ctx, old, lockedOut, "add --yes to go on. Each then links the account anew, with a link from parleyd user reset NAME"); err != nil {
-			return err
-		}
-	}
-	if p.Issuer == old.Issuer && len(lockedOut) > 0 && admitsFewer(old, p) {
-		fmt.Fprintf(f.io.Err, "The new rules may admit fewer people. Whoever no longer matches loses all devices and invites within %s.\n", refreshInterval(p))
-		if !f.yes && !f.agrees(ctx, "Go on?") {
-			return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), "a list replaces the earlier one, which parleyd sso shows. Add --yes to go on")
-		}
+	if err := f.confirmChange(ctx, old, p, lockedOut); err != nil {
+		return err
 	}
 	if err := cli.Operate(ctx, f.data, set); err != nil {
 		return err
@@ -102,17 +93,51 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 			return fmt.Errorf("the provider is set, but this server has not stored the client secret: %w", err)
 		}
 	}
+	return f.showChange(ctx, old, p, secret != "")
+}
+
+// changesClient reports whether the servers will sign in at another provider, or with other credentials.
+func changesClient(old, next chat.Provider) bool {
+	return next.Issuer != old.Issuer || next.ClientID != old.ClientID ||
+		openid.OptionsOf(next).SecretMark != openid.OptionsOf(old).SecretMark
+}
+
+// confirmChange asks before another issuer or narrower rules lock people out.
+func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider, lockedOut []string) error {
+	replacesIssuer := old.Issuer != "" && next.Issuer != old.Issuer
+	if replacesIssuer {
+		return f.confirmLockOut(ctx, old, lockedOut,
+			"add --yes to go on. Each then links the account anew, with a link from parleyd user reset NAME")
+	}
+	mayLockOut := next.Issuer == old.Issuer && len(lockedOut) > 0 && admitsFewer(old, next)
+	if !mayLockOut {
+		return nil
+	}
+	fmt.Fprintf(f.io.Err,
+		"The new rules may admit fewer people. Whoever no longer matches loses all devices and invites within %s.\n",
+		refreshInterval(next))
+	if f.yes || f.agrees(ctx, "Go on?") {
+		return nil
+	}
+	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"),
+		"a list replaces the earlier one, which parleyd sso shows. Add --yes to go on")
+}
+
+// showChange prints the configuration that is in force now, and what is left to do.
+func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, storedSecret bool) error {
 	if err := f.show(ctx); err != nil {
 		return err
 	}
-	if admitsWithoutInvite(p) && (p.Issuer != old.Issuer || !admitsWithoutInvite(old)) {
+	admittedBefore := next.Issuer == old.Issuer && admitsWithoutInvite(old)
+	if admitsWithoutInvite(next) && !admittedBefore {
 		warnOfSecondAccounts(ctx, f.io.Err, f.data)
 	}
-	if secret != "" {
+	if storedSecret {
 		fmt.Fprintln(f.io.Err, "\nThis server has stored the client secret.")
 	}
-	if isNew {
-		fmt.Fprintf(f.io.Err, "On each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n", cli.DirOf(f.data).Command("parleyd sso test"))
+	if changesClient(old, next) {
+		fmt.Fprintf(f.io.Err, "On each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n",
+			cli.DirOf(f.data).Command("parleyd sso test"))
 	}
 	return nil
 }

@@ -139,7 +139,7 @@ func (f *backupFolder) list(ctx context.Context) error {
 		}
 	}
 	for _, b := range f.files {
-		if manifests[b.name] == f.manifests[b.name] {
+		if manifests[b.name] == f.manifests[b.name] { // with another manifest it must be read again
 			known[b.name] = b
 		}
 	}
@@ -148,28 +148,38 @@ func (f *backupFolder) list(ctx context.Context) error {
 		if strings.HasSuffix(e.Name(), ".backup") {
 			f.names = append(f.names, e.Name())
 		}
-		parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), lostFuture, ".backup", 1))
-		if parts == nil {
-			continue
-		}
-		if f.own[parts[1]] == "" || strings.HasSuffix(e.Name(), lostFuture) {
-			if _, is := f.ancestor(parts[2]); is || parts[1] == f.prefix {
-				f.inherited = append(f.inherited, e.Name())
-			}
-			continue
-		}
-		at, undated := time.Parse(backupTime, parts[3])
-		if undated != nil {
-			continue
-		}
-		b := known[e.Name()]
-		if b == nil || b.info.Size() != e.Size() || b.info.Mode() != e.Mode() || !b.info.ModTime().Equal(e.ModTime()) {
-			b = &backupFile{name: e.Name(), prefix: parts[1], at: at, info: e}
-		}
-		f.files = append(f.files, b)
+		f.classify(e, known[e.Name()])
 	}
 	slices.SortFunc(f.files, f.newestFirst)
 	return err
+}
+
+// classify adds an entry to files or to inherited, if its name belongs there. known is from the last listing, or nil.
+func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
+	parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), lostFuture, ".backup", 1))
+	if parts == nil {
+		return
+	}
+	prefix, cluster, date := parts[1], parts[2], parts[3]
+	isOwn := f.own[prefix] != "" && !strings.HasSuffix(e.Name(), lostFuture)
+	if !isOwn {
+		if _, ofAncestor := f.ancestor(cluster); ofAncestor || prefix == f.prefix {
+			f.inherited = append(f.inherited, e.Name())
+		}
+		return
+	}
+	at, err := time.Parse(backupTime, date)
+	if err != nil { // no server gives such a name
+		return
+	}
+	if known == nil || !looksUnchanged(known.info, e) {
+		known = &backupFile{name: e.Name(), prefix: prefix, at: at, info: e}
+	}
+	f.files = append(f.files, known)
+}
+
+func looksUnchanged(was, is fs.FileInfo) bool {
+	return was.Size() == is.Size() && was.Mode() == is.Mode() && was.ModTime().Equal(is.ModTime())
 }
 
 // ancestor finds a cluster that this one was made from, by the beginning of its id.

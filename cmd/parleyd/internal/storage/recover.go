@@ -94,20 +94,14 @@ func (r *recovery) advice() string {
 		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
 }
 
-// create makes the new server's directory.
+// create makes the new server's directory: it exports the old server as a backup, and restores that.
 func (r *recovery) create(ctx context.Context, next, scratch string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
 		return err
 	}
-	if old.Configuration().Removed(old.ID) && (!r.force || r.advertise == "") {
-		return cli.Misconfigured(realnet.ErrRemoved, "it lacks all that came after that. If no other directory is left, add --force and --advertise HOST:PORT")
-	}
 	address := cmp.Or(r.advertise, old.Address(old.ID))
-	if r.trial && slices.ContainsFunc(old.Servers(), func(m realnet.Member) bool { return replica.SameAddress(m.Address, address) }) {
-		return cli.Usage("--trial needs an address that no member has: add --advertise HOST:PORT")
-	}
-	if err := r.mustOwnFiles(old, address); err != nil {
+	if err := r.checkServer(old, address); err != nil {
 		return err
 	}
 	from := fileSources{data: r.data}
@@ -125,13 +119,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 		r.describe(w)
 		claim = r.claim(w, address, answering)
 		defer ShowSnapshotProgress(ctx, r.data, scratch)()
-		return w.Export(func(s replica.Snapshot, from io.Reader) error {
-			f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-			if err != nil {
-				return err
-			}
-			return errors.Join(backup.Write(f, old, s, from, time.Now()), f.Close())
-		})
+		return exportBackup(w, old, file)
 	})
 	if err != nil {
 		return err
@@ -141,31 +129,69 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 		return err
 	}
 	defer done()
-	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
+	home, err := r.newHome(b, old, address, claim)
 	if err != nil {
 		return err
 	}
-	if !r.trial { // servers of all earlier clusters may return
-		copy(birth.Ancestors, old.Ancestors)
-	}
-	birth.Ancestors[len(old.Ancestors)].Claim = claim
-	home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
 	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
 		return err
 	}
 	if err := r.gatherFiles(ctx, b, &from); err != nil {
 		return err
 	}
-	if err := r.spareUnnamed(ctx, b, next, birth.Epoch); err != nil {
+	if err := r.spareUnnamed(ctx, b, next, home.Epoch); err != nil {
 		return err
 	}
 	if err := errors.Join(r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b)); err != nil {
 		return err
 	}
+	return r.finishReport(next, b, &home, address)
+}
+
+// checkServer refuses a server that must not go on at this address.
+func (r *recovery) checkServer(old *realnet.Home, address string) error {
+	insists := r.force && r.advertise != ""
+	if old.Configuration().Removed(old.ID) && !insists {
+		return cli.Misconfigured(realnet.ErrRemoved,
+			"it lacks all that came after that. If no other directory is left, add --force and --advertise HOST:PORT")
+	}
+	hasAddress := func(m realnet.Member) bool { return replica.SameAddress(m.Address, address) }
+	if r.trial && slices.ContainsFunc(old.Servers(), hasAddress) {
+		return cli.Usage("--trial needs an address that no member has: add --advertise HOST:PORT")
+	}
+	return r.mustOwnFiles(old, address)
+}
+
+func exportBackup(w *realnet.Whole, old *realnet.Home, file string) error {
+	return w.Export(func(s replica.Snapshot, from io.Reader) error {
+		f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+		if err != nil {
+			return err
+		}
+		return errors.Join(backup.Write(f, old, s, from, time.Now()), f.Close())
+	})
+}
+
+// newHome configures the only server of the new cluster. claim is for the servers of the old one.
+func (r *recovery) newHome(b *backup.Backup, old *realnet.Home, address, claim string) (realnet.Home, error) {
+	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
+	if err != nil {
+		return realnet.Home{}, err
+	}
+	if !r.trial { // servers of all earlier clusters may return
+		copy(birth.Ancestors, old.Ancestors)
+	}
+	birth.Ancestors[len(old.Ancestors)].Claim = claim
+	return realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}, nil
+}
+
+// finishReport adds the last lines to the report, and stores it in the new directory.
+func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Home, address string) error {
 	if !r.trial {
 		r.report.WriteString(confirmAdvice(r.data, b))
 	}
-	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
+	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
+		realnet.NodeName(home.ID), address, home.Name, home.Epoch)
 	f, err := os.OpenFile(filepath.Join(next, reportName), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
