@@ -33,9 +33,11 @@ const (
 	Teams uint8 = 7
 	// Upkeep: what a team needs over the years. docs/operating/upgrades.md has the list.
 	Upkeep uint8 = 8
+	// Continuity: who has left stays out, and an outage locks nobody out. docs/operating/upgrades.md has the list.
+	Continuity uint8 = 9
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Upkeep
+	NewestLevel = Continuity
 )
 
 // LevelOf is the level that a command needs: see Info.Level.

@@ -84,7 +84,7 @@ type Interests struct {
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
 	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	if c.all = in.All; c.all {
-		c.require(pick(c, chat.Rooms, chat.Teams, chat.NewestLevel))
+		c.require(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
 	}
 	c.gather()
 	upgradeAt := commands - c.upTo(400)

@@ -27,7 +27,7 @@ func Downgrades() Feature {
 		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: someServer}, func(w *World, f plan.Fault) {
 			if s := w.serverOf(f); s.Up && !s.Older {
 				w.kill(s, time.Duration(f.For))
-				w.installOlder(s, 1+uint8(f.ID%2))
+				w.installOlder(s, 1+uint8(f.ID%3))
 			}
 		}},
 	}}
@@ -156,7 +156,7 @@ func (w *World) demand(nth uint64) {
 }
 
 // raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do. A fifth of these clusters
-// begin with the level before, so that its rules are tried, and upgrades meet what they have stored.
+// begin one or two levels lower, so that those rules are tried, and upgrades meet what they have stored.
 func (w *World) raiseAtBirth(nth uint64) {
 	w.After(200*time.Millisecond, "raise", 0, func() {
 		if w.healed || w.Checks.Ledger.Chat.Level() == chat.NewestLevel {
@@ -165,7 +165,7 @@ func (w *World) raiseAtBirth(nth uint64) {
 		r := w.dice.Roll(lifePurpose, 1<<45|nth)
 		level := chat.NewestLevel
 		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 && nth < uint64(founder.UpTo(200)) {
-			level--
+			level -= 1 + uint8(founder.UpTo(2))
 		}
 		w.Servers[r.UpTo(w.Plan.Voters)].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
 		w.raiseAtBirth(nth + 1)
