@@ -168,6 +168,7 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 	}
 	keyErr := p.acceptKey(connOf(stream.Context()), h)
 	if keyErr == nil {
+		p.noteLife(h.GetLife(), originOf(stream.Context()), s.now())
 		if err := s.recall(p.id, h.GetSeen()); err != nil {
 			return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 		}

@@ -140,8 +140,8 @@ func (l *loop) close() {
 
 // run is the loop. Nothing in it waits, except the select.
 func (l *loop) run(ctx context.Context) error {
-	if free, ok := l.space.free(); ok { // before it stands for anything
-		l.step(replica.Disk{Free: free})
+	if disk, ok := l.space.look(); ok { // before it stands for anything
+		l.step(disk)
 	}
 	l.recallLevels()
 	l.step(replica.SpareKey{Key: webpush.NewKey()})
@@ -576,8 +576,11 @@ func (l *loop) note(n replica.Note) {
 	case replica.SpaceShort:
 		l.log.Warn("the disk is filling up: new messages are refused. Make room", "free", l.machine.Status().Free)
 	case replica.SpaceGone:
-		l.log.Error("the disk is full: this server takes nothing new, and does not lead if another can. Make room; it goes on by itself",
+		l.log.Error("the disk is full: this server takes nothing new, and does not lead if another can. "+
+			"Make room, as parleyd status says; it goes on by itself",
 			"free", l.machine.Status().Free)
+	case replica.BallastWanted:
+		l.space.want()
 	case replica.SpaceBack:
 		l.log.Info("there is room on the disk again", "free", l.machine.Status().Free)
 	case replica.Quarantined:

@@ -46,6 +46,8 @@ type peer struct {
 
 	mu    sync.Mutex
 	lives map[string]int // links that stand from it, by the life that has made them
+
+	sighted sighting // the latest one
 }
 
 func newPeer(s *Server, id raft.ID) *peer {

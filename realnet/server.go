@@ -261,6 +261,7 @@ func (s *Server) recover() error {
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
+		cfg.UseReserve = true
 		tuneLog(&cfg)
 		s.recallContact(&cfg)
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())

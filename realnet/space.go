@@ -2,11 +2,15 @@ package realnet
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"parley/core/replica"
 	"parley/realnet/internal/datadir"
@@ -17,7 +21,7 @@ import (
 // done here is to look, and to keep a ballast: a file that holds a place. On a disk that somebody
 // filled to the brim a server could not even start to make room. Then the ballast goes, and what it held
 // is for elections and for copying the log, not for messages: as long as it is missing, the machine is
-// told of so much less.
+// told of so much less. The only voter also asks for parts of it, to erase (core/replica/space_reserve.go).
 
 const ballastName = "ballast"
 
@@ -36,10 +40,13 @@ type space struct {
 	soft    int64        // as replica.Config has it
 	ballast int64        // how large the ballast is to be
 	missing atomic.Int64 // … and how much of it is not there
+
+	wanted  chan struct{} // the machine has asked for ballast
+	looking sync.Mutex    // no look sees a ballast that is half released
 }
 
 func newSpace(dir string, ballast int64, log *slog.Logger) *space {
-	s := &space{dir: dir, log: log, soft: softSpace, ballast: ballast}
+	s := &space{dir: dir, log: log, soft: softSpace, ballast: ballast, wanted: make(chan struct{}, 1)}
 	if _, total, err := sqlite.DiskSpace(dir); err == nil {
 		s.soft, s.ballast = min(s.soft, total/ofDisk), min(s.ballast, 2*total/ofDisk)
 	}
@@ -85,15 +92,50 @@ func (s *space) load() {
 	}
 	if err := datadir.MakeBallast(s.path(), s.ballast); err != nil {
 		s.log.Warn("no ballast: should the disk fill up, this server may need help to start", "err", err)
+		s.looking.Lock()
 		s.ballast = s.has()
+		s.looking.Unlock()
 	}
 	s.missing.Store(max(0, s.ballast-s.has()))
 }
 
 // free is what there is beyond the reserve; not ok: this system does not say.
 func (s *space) free() (free int64, ok bool) {
+	d, ok := s.look()
+	return d.Free, ok
+}
+
+// look is free, with the state of the reserve.
+func (s *space) look() (d replica.Disk, ok bool) {
+	s.looking.Lock()
+	defer s.looking.Unlock()
 	free, _, err := sqlite.DiskSpace(s.dir)
-	return free - s.missing.Load(), err == nil
+	missing := s.missing.Load()
+	return replica.Disk{Free: free - missing, Ballast: s.ballast - missing, Released: missing}, err == nil
+}
+
+// want passes the machine's wish for ballast on to watchSpace, so that the loop does not wait for the disk.
+func (s *space) want() {
+	select {
+	case s.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// halve releases half of the ballast, or all of a small one. The rest is for a start, should another program take this half.
+func (s *space) halve() {
+	s.looking.Lock()
+	defer s.looking.Unlock()
+	keep := s.has() / 2
+	if keep < s.soft/8 {
+		keep = 0
+	}
+	if err := os.Truncate(s.path(), keep); err != nil {
+		s.log.Warn("the disk is full, and the ballast file cannot be shortened", "err", err)
+	} else {
+		s.log.Warn("the disk is full: the ballast file was shortened, so that you can erase", "left", keep)
+	}
+	s.missing.Store(max(0, s.ballast-s.has()))
 }
 
 // ample says that one look a second is enough. A look asks for the size of the WAL. Linux then stamps the next write with a new
@@ -110,16 +152,21 @@ func FreeSpace(path string) (free int64, ok bool) {
 }
 
 // lookAtDisk tells the loop how much room there is, and the store how long its log may get. The loop need
-// not hear each time of plenty.
-func (s *Server) lookAtDisk(tell bool) {
-	free, ok := s.space.free()
+// not hear each time of plenty. It returns by how many bytes the disk is short.
+func (s *Server) lookAtDisk(tell bool) (lacking int64) {
+	d, ok := s.space.look()
 	if store, is := s.store.(*sqlite.Store); ok && is {
-		free = store.Room(free, 2*s.space.soft)
+		var reserve int64 // the only voter's store may use it to erase, but not for snapshots
+		if len(s.roster.now().Voters) == 1 {
+			reserve = d.Released
+		}
+		d.Free = store.Room(d.Free+reserve, 2*s.space.soft+reserve) - reserve
 	}
-	if !ok || !tell && free > 2*s.space.soft {
-		return
+	if !ok || !tell && d.Free > 2*s.space.soft {
+		return 0
 	}
-	s.post(happening{input: replica.Disk{Free: free}})
+	s.post(happening{input: d})
+	return max(0, s.space.soft-d.Free)
 }
 
 // watchSpace looks when nothing is saved, too: others write to the disk. It ends with ctx.
@@ -128,12 +175,16 @@ func (s *Server) watchSpace(ctx context.Context) {
 	defer again.Stop()
 	for {
 		s.space.load()
-		s.lookAtDisk(true)
-		if free, total, err := sqlite.DiskSpace(s.cfg.Dir); err == nil {
+		if lacking := s.lookAtDisk(true); lacking > 0 {
+			s.warn("disk space", fmt.Sprintf("the disk of %s needs %s more free space before the server takes messages again",
+				s.cfg.Dir, humanize.IBytes(uint64(lacking))))
+		} else if free, total, err := sqlite.DiskSpace(s.cfg.Dir); err == nil {
 			s.warn("disk space", lowSpace(s.cfg.Dir, free, total, "writes"))
 		}
 		select {
 		case <-again.C:
+		case <-s.space.wanted:
+			s.space.halve()
 		case <-ctx.Done():
 			return
 		}

@@ -43,6 +43,7 @@ func (l *loop) status() *wire.StatusReply {
 		reply.LeftoverBackups = l.cfg.LeftoverBackups()
 	}
 	reply.WarningTopics, reply.Warnings = l.warnings.list()
+	l.describeCopies(reply)
 	describeWebPush(reply, &st.WebPush)
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/realnet/internal/transport"
+	"parley/realnet/wire"
 )
 
 // A copy of a directory looks like its server after a restart, and whoever met it would take the original for the older one. So
@@ -66,5 +67,55 @@ func (s *sender) noteTwin(err error) {
 		s.twinSince = srv.now()
 	case srv.now() >= s.twinSince+twinFor:
 		srv.fail("meet the other servers", ErrTwin)
+	}
+}
+
+// copyShownFor is how long status names a copy after its last attempt. A copy ends within twinFor, long before anybody is warned.
+const copyShownFor = time.Hour
+
+// sighting is a life of a peer that has tried to link while another one was linked.
+type sighting struct {
+	from        string // its network address
+	beside      string // the life that was linked
+	first, last time.Duration
+}
+
+// noteLife is told of each life of the peer that has proved who it is.
+func (p *peer) noteLife(life []byte, from string, now time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lives[string(life)] > 0 {
+		return
+	}
+	for linked := range p.lives {
+		if p.sighted.beside != linked {
+			p.sighted = sighting{beside: linked, first: now}
+		}
+		p.sighted.from, p.sighted.last = from, now
+	}
+}
+
+// describeCopy says that a copy of the peer has run beside it, or nothing. A server that restarts can also meet the link of its
+// earlier life, but that life is not heard afterwards.
+func (p *peer) describeCopy(now time.Duration) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.sighted
+	bothRan := p.lives[s.beside] > 0 && time.Duration(p.heard.Load()) > s.first+time.Second
+	if s.last == 0 || !bothRan || now > s.last+copyShownFor {
+		return ""
+	}
+	return fmt.Sprintf("a copy of %[1]s was started at %[2]s beside %[1]s, and was last refused %[3]v ago. "+
+		"Stop it, and disable its service: it could take the place of %[1]s when that restarts",
+		NodeName(p.id), s.from, (now - s.last).Round(time.Second))
+}
+
+// describeCopies adds the copies of peers to a status. parleyd status knows them by their topics.
+func (s *Server) describeCopies(reply *wire.StatusReply) {
+	for _, p := range *s.roster.peers.Load() {
+		if text := p.describeCopy(s.now()); text != "" {
+			reply.WarningTopics = append(reply.WarningTopics, "cluster copy of "+NodeName(p.id))
+			reply.Warnings = append(reply.Warnings, text)
+		}
 	}
 }

@@ -52,6 +52,8 @@ type Config struct {
 	BroadcastBytes int // that one message of send-rate may deliver to the members of a room: see broadcast.go. 0: any
 
 	TakeBursts bool // no command waits for the pause after a broadcast. Input logs before format 7 are replayed without
+
+	UseReserve bool // the only voter can erase on a full disk: see space_reserve.go. Input logs before format 7 are replayed without
 }
 
 func (c Config) withDefaults() Config {

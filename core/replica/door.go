@@ -283,6 +283,7 @@ func (m *Machine) unplaced(now time.Duration, batch []waiting, why raft.Refusal,
 			case why == raft.Busy:
 				m.busy(w, out)
 			case why == raft.NoRoom:
+				m.askForBallast(w.call.Command, out)
 				m.door.traceless(w.origin())
 				m.refuseFor(&w.call, NoSpace, spaceAfter, out)
 			case why == raft.Transferring && !w.call.Secret && !m.resigning:

@@ -45,6 +45,7 @@ const refusedPause = time.Second
 
 // proposeStep gives the position of the leader's own entry, or 0 if raft has not taken it.
 func proposeStep(m *Machine, cmd chat.Command, out *Output) raft.Index {
+	m.askForBallast(cmd, out)
 	m.proposeOwn(m.now, cmd, out)
 	if m.rout.Proposed.Refused != raft.NotRefused {
 		return 0

@@ -122,7 +122,11 @@ type (
 
 	// Disk says how many bytes are free for this replica's data, beyond what its shell keeps in reserve.
 	// A shell that never does has a disk without end.
-	Disk struct{ Free int64 }
+	Disk struct {
+		Free     int64
+		Ballast  int64 // the part of the reserve that the shell holds, and releases after the note BallastWanted
+		Released int64 // the part that it does not hold: Free + Released bytes can be written
+	}
 
 	// Knows says which feature level a member's program knows: what it said when it linked last, be it to an earlier
 	// life of this replica. The shell says so of itself, too. Versions that did not tell know the first level, and their
@@ -504,6 +508,7 @@ const (
 	WrongGuess       // a password, token or reset code for account Name was wrong. Name is empty if there is no such account
 	GuessRefused     // the same for one that was not looked at, after too many wrong ones
 	WrongCode        // the password or reset link for account Name was right, but its one-time or recovery code was refused
+	BallastWanted    // the shell is to release some of its ballast, and then send Disk: see space_reserve.go
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any

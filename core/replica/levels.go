@@ -265,6 +265,7 @@ func (m *Machine) raise(now time.Duration, out *Output) {
 	}
 	m.levels.askAt = now + raiseEvery
 	if m.leads() {
+		m.askForBallast(chat.Raise{}, out)
 		m.proposeOwn(now, chat.Raise{Level: level}, out)
 		return
 	}

@@ -212,7 +212,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Taken:
 		m.taken(key{in.Conn, in.ID})
 	case Disk:
-		m.disk(now, in.Free, out)
+		m.disk(now, in, out)
 	case Resign:
 		m.resign(now, out)
 	case Scrubbed:

@@ -298,18 +298,23 @@ func (m *Machine) proposeMembers(to *raft.Members, leavers []raft.ID, out *Outpu
 		return notYet(why)
 	}
 	to.Level = max(chat.Members, m.chat.Level())
+	if m.usesReserve() { // with another voter it could not even erase
+		return notYet(tooManyFull)
+	}
 	m.stepRaft(m.now, raft.Change{To: to}, out)
 	switch m.rout.Proposed.Refused {
 	case raft.NoMajority:
 		return notYet(fmt.Sprintf("%s would be left, and have no majority without %s. Start what is down, or remove that first",
 			names(to.Voters), names(slices.DeleteFunc(slices.Clone(to.Voters), m.raft.Answers))))
 	case raft.NoRoom:
-		return notYet("too many disks are full: make room first")
+		return notYet(tooManyFull)
 	case raft.BadChange:
 		return rejected("that is no valid configuration")
 	}
 	return notYet("")
 }
+
+const tooManyFull = "too many disks are full: make room first"
 
 // handEvery is how many election timeouts lie between two tries to hand over to the same server: writes wait during each.
 const handEvery = 6

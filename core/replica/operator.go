@@ -57,6 +57,8 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 		m.refuseFor(c, Differ, time.Second, out)
 	case chat.LevelOf(numbered) > max(m.chat.Level(), lastOnDemand):
 		m.refuseBelow(chat.LevelOf(numbered), c, out)
+	case m.reserveIsSpent() && !chat.InfoOf(cmd).Background:
+		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
 		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + operateWithin})
 	}
@@ -94,6 +96,7 @@ func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *
 		return
 	}
 	if m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && chat.LevelOf(cmd) <= m.chat.Level() {
+		m.askForBallast(cmd.Command, out)
 		m.proposeOwn(now, cmd, out)
 		m.operatorEntries = append(m.operatorEntries, m.raft.Status().Last.Index)
 	}

@@ -15,13 +15,16 @@ import (
 //     and less of the log is kept. It hands over: others may have room. How they are it does not know, so
 //     where nobody has any they take turns, ever more slowly.
 //   - Full, below Config.HardSpace, until it is not short any more: no entries are taken, and the lead is
-//     handed over to who has room (core/raft/space.go).
+//     handed over to who has room (core/raft/space.go). The only voter still takes some: see space_reserve.go.
 
 // room is what is known of the space on this replica's disk. Nothing was told: there is enough.
 type room struct {
 	free        int64
 	short, full bool
 	told        bool // raft knows that no entries are taken
+
+	ballast, released int64 // as in Disk
+	asked             bool  // for ballast, since the shell told last
 
 	yieldAt time.Duration // when a leader that is short hands over; 0: it need not
 	yields  int           // since it is short
@@ -40,8 +43,9 @@ const (
 // shortLog is by how much less of the log is kept when space is short.
 const shortLog = 8
 
-func (m *Machine) disk(now time.Duration, free int64, out *Output) {
-	r, was := &m.room, m.room
+func (m *Machine) disk(now time.Duration, in Disk, out *Output) {
+	r, was, free := &m.room, m.room, in.Free
+	r.ballast, r.released, r.asked = in.Ballast, in.Released, false
 	r.free, r.short = free, free < m.cfg.SoftSpace
 	m.files.spaceMeasured()
 	if free/2 >= was.free {
@@ -61,7 +65,7 @@ func (m *Machine) disk(now time.Duration, free int64, out *Output) {
 
 // tellRoom tells raft whether entries are taken.
 func (m *Machine) tellRoom(now time.Duration, out *Output) {
-	if full := m.room.full || m.quarantined.laden; full != m.room.told {
+	if full := m.room.full && !m.usesReserve() || m.quarantined.laden; full != m.room.told {
 		m.room.told = full
 		m.stepRaft(now, raft.Room{Full: full}, out)
 	}

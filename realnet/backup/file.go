@@ -151,6 +151,15 @@ func ReadHead(file io.ReaderAt, size int64) (Head, error) {
 	return b.Head, nil
 }
 
+// PeekHead reads only the head of a backup. It checks nothing, so the backup may be damaged.
+func PeekHead(r io.Reader) (h Head, err error) {
+	_, text, err := readStart(r)
+	if err == nil {
+		err = json.Unmarshal(text, &h)
+	}
+	return h, err
+}
+
 // readStart reads a backup up to the end of its head, and returns its version and the head's text.
 func readStart(r io.Reader) (v byte, head []byte, err error) {
 	start := make([]byte, len(magic)+1+4)

@@ -35,6 +35,7 @@ const newest format = 7
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Save]():              {11, 12},
+	reflect.TypeFor[replica.Disk]():              {1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.Chunk]():             {4, 4},
 	reflect.TypeFor[raft.Config]():               {10, 10, 12, 12, 13},
 	reflect.TypeFor[raft.Recovered]():            {5, 5},

@@ -190,6 +190,10 @@ func describePassing(r replica.Reply) string {
 	if replica.Code(r.Code) == replica.Rate {
 		return r.Code + ": this sender is above the setting send-rate"
 	}
+	if replica.Code(r.Code) == replica.NoSpace {
+		return r.Code + ": " + cmp.Or(r.Why, "the server's disk is full") +
+			". An operator must free space or erase something; parleyd status says how"
+	}
 	return strings.TrimSuffix(r.Code+": "+cmp.Or(r.Why, r.Result.Label), ": ")
 }
 
