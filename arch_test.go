@@ -108,10 +108,11 @@ var rooms = []room{
 
 	{name: "internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
 	{name: "internal/passkeytest"},
+	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
-	{name: "internal/openid", ours: "core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
+	{name: "internal/openid", ours: "internal/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
@@ -183,7 +184,7 @@ var rooms = []room{
 	{name: "cmd/internal/place", ours: "internal/durable"},
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
-	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
+	{name: "cmd/internal/slackimport", ours: "internal/accountname cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
@@ -199,7 +200,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
-	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text"},
+	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/accountname"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
@@ -216,9 +217,9 @@ var rooms = []room{
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
-		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
+		"core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
-		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
+		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/accountname internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},

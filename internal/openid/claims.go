@@ -139,11 +139,12 @@ func (c *Client) subjectOf(all claimSet) string {
 
 func (c *Client) personOf(all claimSet) Person {
 	p := Person{All: all, Claims: chat.Claims{Subject: c.subjectOf(all), Groups: all.list(c.groupsClaim()),
-		Username: all.text("preferred_username"), DisplayName: all.text("name"), Session: all.text("sid"), IssuedAt: all.number("iat")}}
+		DisplayName: all.text("name"), Session: all.text("sid"), IssuedAt: all.number("iat")}}
 	var doubt string
 	if p.Address, p.Domain, doubt = c.addressOf(all); doubt != "" {
 		p.Doubts = append(p.Doubts, doubt)
 	}
+	p.Username = proposeName(all, p.Address)
 	switch {
 	case len(c.provider.Groups) == 0 || p.Groups != nil:
 	case all.find("_claim_names."+c.groupsClaim()) != nil || c.groupsClaim() == "groups" && all.isTrue("hasgroups"):

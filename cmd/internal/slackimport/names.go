@@ -4,29 +4,24 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"unicode"
-
-	"golang.org/x/text/unicode/norm"
 
 	"parley/core/chat"
+	"parley/internal/accountname"
 	"parley/realnet/wire"
 )
 
 // Names that Parley does not allow, or that are taken.
 
-const maxAccountName = 32
+const maxAccountName = accountname.MaxLen
 
 // accountName is the valid name that comes closest to a person's.
 func accountName(p *person) string {
-	if chat.ValidName(p.wanted) {
-		return p.wanted
-	}
 	mailbox, _, _ := strings.Cut(p.email, "@")
-	name := strings.ToLower(cmp.Or(plainName(p.wanted, false, maxAccountName), plainName(mailbox, false, maxAccountName)))
+	name := accountname.Choose(accountname.Imported, p.wanted, mailbox)
 	if name == "" && p.isProgram() {
 		return "bot"
 	}
-	if name = cmp.Or(name, strings.ToLower(plainName(p.id, false, maxAccountName)), "user"); !chat.ValidName(name) {
+	if name = cmp.Or(name, accountname.Imported(p.id), "user"); !chat.ValidName(name) {
 		return name + "-slack" // it is reserved
 	}
 	return name
@@ -37,35 +32,11 @@ func roomName(wanted string) string {
 	if name := wire.NormalRoomName("#" + wanted); chat.ValidRoomName(name) {
 		return name
 	}
-	name := wire.NormalRoomName("#" + cmp.Or(plainName(wanted, true, chat.MaxRoomName), "room"))
+	name := wire.NormalRoomName("#" + cmp.Or(accountname.Dashed(wanted, chat.MaxRoomName), "room"))
 	if !chat.ValidRoomName(name) {
 		return withSuffix(name, "-slack", 1+chat.MaxRoomName) // it is reserved
 	}
 	return name
-}
-
-var spelledOut = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "Ae", "œ", "oe", "Œ", "Oe", "ø", "o", "Ø", "O", "ł", "l", "Ł", "L",
-	"đ", "d", "Đ", "D", "ð", "d", "þ", "th", "ı", "i")
-
-// plainName keeps letters, digits and "._-", and puts a dash where other characters were. Without anyScript, letters lose their accents.
-func plainName(name string, anyScript bool, most int) string {
-	if anyScript {
-		name = norm.NFC.String(name)
-	} else {
-		name = norm.NFKD.String(spelledOut.Replace(name))
-	}
-	var plain []rune
-	for _, r := range name {
-		isSign := r == '.' || r == '_' || r == '-'
-		switch {
-		case len(plain) == most:
-		case isSign && len(plain) > 0, (anyScript || r <= unicode.MaxASCII) && chat.ValidRoomName("#"+string(r)):
-			plain = append(plain, r)
-		case !isSign && !unicode.IsMark(r) && len(plain) > 0 && plain[len(plain)-1] != '-':
-			plain = append(plain, '-')
-		}
-	}
-	return strings.TrimRight(string(plain), "-")
 }
 
 func withSuffix(name, suffix string, most int) string {

@@ -8,6 +8,7 @@ import (
 
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
+	"parley/internal/accountname"
 	"parley/realnet/slack"
 )
 
@@ -153,5 +154,5 @@ func emojiOf(r *slackarchive.Reaction) string {
 		return ""
 	}
 	name, _, _ := strings.Cut(string(r.Name), "::")
-	return ":" + cmp.Or(strings.ToLower(plainName(name, false, 30)), "emoji") + ":"
+	return ":" + cmp.Or(accountname.Dashed(accountname.Imported(name), 30), "emoji") + ":"
 }

@@ -3,6 +3,8 @@ package format
 import (
 	"strings"
 	"testing"
+
+	"parley/internal/accountname"
 )
 
 // A proposal is a name that an account can have, and so is each that follows it.
@@ -21,9 +23,9 @@ func TestProposedNames(t *testing.T) {
 		strings.Repeat("a", 31) + " b c": {strings.Repeat("a", 31), strings.Repeat("a", 31) + "2"},
 		strings.Repeat("é", 40):          {strings.Repeat("e", 32), strings.Repeat("e", 31) + "2"},
 	} {
-		got := [2]string{ProposeName(display)}
+		got := [2]string{accountname.Propose(display)}
 		if got[0] != "" {
-			got[1] = NextName(got[0])
+			got[1] = accountname.Next(got[0])
 		}
 		if got != want || !IsPersonalName(display) {
 			t.Errorf("%q: proposals %q, want %q; a personal name: %t", display, got, want, IsPersonalName(display))

@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/accountname"
 	"parley/realnet/emoji"
 )
 
@@ -165,14 +166,14 @@ func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []str
 	if err == nil && reply.Page != nil && len(reply.Page.Names) > 0 {
 		return reply.Page.Names
 	}
-	begun := " " + format.Plain(prefix)
+	begun := " " + accountname.Plain(prefix)
 	for q := (replica.ListPeople{}); ; {
 		if reply, err = link.Ask(ctx, q, true); err != nil || reply.People == nil {
 			return names
 		}
 		for _, p := range reply.People.List {
 			q.After = p.Name
-			if strings.Contains(" "+format.Plain(p.DisplayName), begun) {
+			if strings.Contains(" "+accountname.Plain(p.DisplayName), begun) {
 				names = append(names, p.Name)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
+	"parley/internal/accountname"
 )
 
 // atDoor takes 1|NAME, 2|NAME and 2|NAME!, which takes over. At a terminal, 1|Zoë Müller gets a proposal for the account's name,
@@ -28,7 +29,7 @@ func (d *Dialogue) atDoor(line string) []Action {
 	case c.Signup && d.terminal && format.IsPersonalName(personal):
 		d.entering = cluster.Login{Signup: true, DisplayName: personal}
 		return append(d.hint("Others will see you as %s. For logins and @mentions, your account also needs a short name in ASCII.", safe.Text(personal)),
-			d.propose(format.ProposeName(personal))...)
+			d.propose(accountname.Propose(personal))...)
 	case !format.ValidName(c.Name) || what != "1" && what != "2":
 		return d.lost(strings.TrimSpace(line))
 	case c.Signup:
@@ -166,7 +167,7 @@ func (d *Dialogue) refused(err error) []Action {
 	case "E_NAME_TAKEN":
 		acts := append(d.failure(err, nameTaken), d.hint("if it is yours: 2|%s", name)...)
 		if d.entering.DisplayName != "" {
-			acts = append(acts, d.propose(format.NextName(d.entering.Name))...)
+			acts = append(acts, d.propose(accountname.Next(d.entering.Name))...)
 		}
 		return acts
 	case "E_NO_SUCH_USER":

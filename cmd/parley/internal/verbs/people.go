@@ -13,12 +13,12 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/accountname"
 )
 
 // peopleVerbs are the rows of the table for profiles, the directory, and the names and histories of rooms.
@@ -311,8 +311,8 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 }
 
 func (p personJSON) matches(words string) bool {
-	text := format.Plain(strings.Join([]string{"@" + p.Name, p.DisplayName, p.roleText(), p.Title, p.Status}, " "))
-	return !slices.ContainsFunc(strings.Fields(format.Plain(words)), func(word string) bool { return !strings.Contains(text, word) })
+	text := accountname.Plain(strings.Join([]string{"@" + p.Name, p.DisplayName, p.roleText(), p.Title, p.Status}, " "))
+	return !slices.ContainsFunc(strings.Fields(accountname.Plain(words)), func(word string) bool { return !strings.Contains(text, word) })
 }
 
 // personState is only online or offline in a pipe, where scripts know no other word.

@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/accountname"
 )
 
 // How signup and join take "Zoë Müller". Line mode does the same in linemode/login_prompt.go.
@@ -28,7 +29,7 @@ func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, 
 	if !format.IsPersonalName(personal) {
 		return c, p
 	}
-	switch proposal := format.ProposeName(personal); {
+	switch proposal := accountname.Propose(personal); {
 	case c.Signup && a.CanAsk() && !pw.stdin:
 		c.Name, c.DisplayName = proposal, personal
 		return c, nil
@@ -71,7 +72,7 @@ func logInOrRename(ctx context.Context, s *cluster.Session, c *cluster.Login) (r
 			return reply, err
 		}
 		s.Note("%s", safe.Text(problem.From(err).Text))
-		if c.Name, err = askAccountName(ctx, s.App, format.NextName(c.Name)); err != nil {
+		if c.Name, err = askAccountName(ctx, s.App, accountname.Next(c.Name)); err != nil {
 			return reply, err
 		}
 	}

@@ -20,21 +20,35 @@ const SPELLED = /** @type {Record<string, string>} */ ({
   ı: 'i',
   ə: 'e',
   ħ: 'h',
+  ŋ: 'ng',
 });
 
 /** @param {string} name */
 export const isAccountName = (name) => /^[a-z0-9][\w.-]{0,31}$/i.test(name);
 
-/** propose makes "zoe.muller" of "Zoë Müller". It is empty for a name without Latin letters. @param {string} name */
+/** @param {string} name @param {number} most */
+const cutName = (name, most) => name.slice(0, most).replace(/[._-]+$/, '');
+
+/**
+ * propose makes "zoe.muller" of "Zoë Müller", like accountname.Propose. It is empty for a name without Latin letters.
+ * @param {string} name
+ */
 export function propose(name) {
-  const latin = name
+  const words = name
     .normalize('NFKD')
     .toLowerCase()
-    .replace(/[\p{M}'’]/gu, '')
-    .replace(/./g, (c) => SPELLED[c] ?? c);
-  return /[a-z]/.test(latin)
-    ? (latin.match(/[a-z0-9]+(-[a-z0-9]+)*/g) ?? []).join('.').slice(0, 30).replace(/[.-]$/, '')
-    : '';
+    .split(/[\s.,@]/)
+    .map((word) => word.replace(/[^\w-]/g, (c) => SPELLED[c] ?? '').replace(/^[_-]+|[_-]+$/g, ''));
+  const proposal = cutName(words.filter(Boolean).join('.'), 32);
+  return /[a-z]/.test(proposal) ? proposal : '';
+}
+
+/** nextName is accountname.Next. @param {string} taken */
+function nextName(taken) {
+  const stem = taken.replace(/\d+$/, '');
+  const last = parseInt(taken.slice(stem.length));
+  const number = `${last < 2 ** 32 ? last + 1 : 2}`;
+  return cutName(stem, 32 - number.length) + number;
 }
 
 export function signupNames() {
@@ -51,7 +65,7 @@ export function signupNames() {
   ]);
   const [[name], [account]] = [textFields(first), textFields(second)];
   let proposed = '';
-  let taken = 0; // proposals that were refused
+  let taken = ''; // the last proposal that was refused
   second.hidden = true;
 
   function update() {
@@ -59,14 +73,13 @@ export function signupNames() {
     second.hidden = account.disabled = !knowsLevel7() || !typed || isAccountName(typed);
     name.autocomplete = second.hidden ? 'username' : 'name';
     const base = propose(typed);
-    if (account.value === proposed || !account.value)
-      account.value = proposed = base && base + (taken ? taken + 1 : '');
+    if (account.value === proposed || !account.value) account.value = proposed = taken ? nextName(taken) : base;
     why.textContent = base
       ? 'You sign in with it, and others mention you by it. '
       : 'Choose one in Latin letters, to sign in with. ';
   }
   name.oninput = () => {
-    taken = 0;
+    taken = '';
     update();
   };
 
@@ -80,7 +93,7 @@ export function signupNames() {
       if (error.code) localStorage.removeItem(WISH); // else the account may have been made
       if (error.field === 'name') error.field = 'account';
       if (error.code === 'E_NAME_TAKEN' && wanted === proposed) {
-        taken++;
+        taken = wanted;
         update();
         error.message = `${wanted} is taken. Try ${proposed}, or choose another account name.`;
       }
