@@ -322,6 +322,7 @@ func TestCopyOfRunningServer(t *testing.T) {
 	s.signal(2, syscall.SIGCONT)
 	s.launch(twin, parleyd("serve", "--data", s.dirs[twin], "--advertise", s.addresses[twin]))
 	s.logs(twin, "runs twice")
+	s.untilCopyIsNamed("n3")
 	s.kill(twin)
 	s.kill(0)
 	c.say(5)

@@ -162,6 +162,7 @@ func TestTwinRefused(t *testing.T) {
 	c.say(10)
 	s.level()
 	says(t, cli.ExitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
+	s.untilCopyIsNamed("n1")
 	c.say(10)
 	s.level()
 	c.check(realnettest.NewFeed(c.bob))
@@ -236,4 +237,12 @@ func TestOpenError(t *testing.T) {
 			}
 		}
 	}
+}
+
+func (s *servers) untilCopyIsNamed(of string) {
+	s.t.Helper()
+	realnettest.Until(s.t, "a status that names the copy", func() bool {
+		_, _, said := outcome(s.t, "status", "--data", s.dirs[1])
+		return strings.Count(said, "a copy of "+of+" was started at ") == 1
+	})
 }

@@ -44,6 +44,7 @@ type alone struct {
 
 	broadcast  int  // Config.BroadcastBytes
 	takeBursts bool // as in Config
+	useReserve bool // as in Config
 
 	slowRows bool          // a save with rows is not done for now …
 	unsaved  *replica.Save // … but kept
@@ -82,7 +83,7 @@ func (a *alone) open() {
 		a.t.Fatal(err)
 	}
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
-		BroadcastBytes: a.broadcast, TakeBursts: a.takeBursts}
+		BroadcastBytes: a.broadcast, UseReserve: a.useReserve, TakeBursts: a.takeBursts}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -204,7 +204,7 @@ func TestAnotherSnapshotIsNotMadeAtOnce(t *testing.T) {
 	}
 	s.now += time.Hour
 	s.want("it still needs one", need, "export 6")
-	room := func(free int64) func(*Output) { return func(out *Output) { s.m.disk(s.now, free, out) } }
+	room := func(free int64) func(*Output) { return func(out *Output) { s.m.disk(s.now, Disk{Free: free}, out) } }
 	s.want("there is room", room(3<<20), "")
 	s.want("the stage is full", func(*Output) { s.m.exported(s.now, Exported{ID: 6, Failed: true}) }, "")
 	if d := s.m.courierDeadline(); d != s.now+16*resendAfter {

@@ -44,6 +44,7 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	if err != nil {
 		return nil, err
 	}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
@@ -53,14 +54,28 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 		}
 		key, err := age.ParseIdentities(strings.NewReader(line))
 		if err != nil {
-			return nil, fmt.Errorf("line %d is no secret key of age, or is mistyped", i+1)
+			return nil, fmt.Errorf("line %d %s", i+1, explainIdentity(line))
 		}
 		keys = append(keys, key...)
+	}
+	if len(keys) == 0 && IsSecret(text) {
+		return nil, errors.New("its key is inside a comment, as when lines were joined. Begin a new line before the key")
 	}
 	if len(keys) == 0 {
 		return nil, errors.New("it has no key")
 	}
 	return keys, nil
+}
+
+// explainIdentity says what is wrong with a line that is no secret key.
+func explainIdentity(line string) string {
+	switch {
+	case IsSecret(line) && strings.ContainsAny(line, " \t\"'=:,;\\"):
+		return "has other text beside the key, such as quotes or a name. Put the key alone on its line"
+	case strings.Contains(line, "PRIVATE KEY-----"):
+		return "begins a key of SSH or TLS, which is no secret key of age"
+	}
+	return "is no secret key of age, or is mistyped"
 }
 
 // Decrypt returns the bytes of an encrypted file. The reader fails where the file is damaged or cut short.

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -28,12 +30,16 @@ type Recipients struct {
 	emptySize int64 // of an encrypted empty file
 }
 
-// ParseRecipients reads keys with commas or spaces between them. It takes only X25519 keys, which every version of age knows.
+// ParseRecipients reads keys with commas or spaces between them, or the text of a recipients file with its comments.
+// It takes only X25519 keys, which every version of age knows.
 func ParseRecipients(text string) (*Recipients, error) {
 	if IsSecret(text) {
 		return nil, errors.New("that is the secret key, which no server may hold. Give the public key: age-keygen -y FILE prints it")
 	}
-	words := strings.Fields(strings.NewReplacer(",", " ", "\ufeff", "").Replace(text))
+	words := strings.Fields(separators.Replace(comment.ReplaceAllString(strings.ReplaceAll(text, "\ufeff", ""), " ")))
+	if len(words) == 0 && strings.Contains(text, "age1") {
+		return nil, errors.New("the key is inside a comment, which lasts from # to the end of the line. Give only the key, age1…")
+	}
 	if len(words) == 0 {
 		return nil, errors.New("it is empty. Give a public key: age-keygen -y FILE prints it")
 	}
@@ -42,7 +48,7 @@ func ParseRecipients(text string) (*Recipients, error) {
 	for _, word := range words {
 		key, err := age.ParseX25519Recipient(word)
 		if err != nil {
-			return nil, errors.New("a key is mistyped, or of another kind. A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it")
+			return nil, explainRecipient(text, word)
 		}
 		r.keys = append(r.keys, key)
 	}
@@ -52,6 +58,26 @@ func ParseRecipients(text string) (*Recipients, error) {
 	}
 	r.emptySize = int64(empty.Len())
 	return r, nil
+}
+
+var (
+	comment    = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
+	separators = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
+)
+
+// explainRecipient says what somebody has given in place of a public key. word is the part of text that is none.
+func explainRecipient(text, word string) error {
+	const form = "A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it"
+	_, missing := os.Stat(word)
+	switch {
+	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
+		return errors.New("that is an SSH key, and only keys of age work. " + form)
+	case missing == nil || strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1") || strings.Contains(word, "/"):
+		return errors.New(`that is the path of a file, not a key. Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
+	case strings.Contains(text, "age1") && strings.ContainsAny(text, ":=") && !strings.HasPrefix(word, "age1"):
+		return errors.New("there is other text beside the key, such as a label. Give only the key, age1…")
+	}
+	return errors.New("a key is mistyped, or of another kind. " + form)
 }
 
 // IsSecret reports whether a text has a secret key in it.

@@ -191,3 +191,17 @@ func (d Folder) listOf(ctx context.Context, name string) (copies []chat.File, er
 	})
 	return copies, err
 }
+
+// IndexOf returns how far in the log a backup reaches, by its head or its manifest. It does not check the backup.
+func (d Folder) IndexOf(ctx context.Context, name string) (uint64, error) {
+	if m, err := d.readManifest(ctx, name); err == nil {
+		return m.Index, nil
+	}
+	r, err := d.Place.Get(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	head, err := backup.PeekHead(r)
+	return head.Index, err
+}

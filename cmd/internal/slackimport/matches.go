@@ -1,6 +1,7 @@
 package slackimport
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -16,14 +17,19 @@ type Match struct {
 }
 
 var (
-	matchLine   = regexp.MustCompile(`^(.*?)(?:->|[\s,;=])+([^\s,;=]+)[\s,;]*$`)
-	matchHeader = regexp.MustCompile(`(?i)^\W*slack([\s_-]?(id|name|user|email))?\W+(parley|account)\b`)
+	matchLine = regexp.MustCompile(`^(.*?)(?:->|[\s,;=])+([^\s,;=]+)[\s,;]*$`)
+	// A spreadsheet puts a comment into a cell of its own, and quotes it if it has a comma.
+	matchComment = regexp.MustCompile(`(^|[\s,;])"?#.*`)
+	// Excel reads the separator from such a first line.
+	matchSeparator = regexp.MustCompile(`(?i)^"?sep=([^\w\s"]?)"?[\s,;]*$`)
+	matchHeader    = regexp.MustCompile(`(?i)^\W*slack([\s_-]?(id|name|user|email))?\W+(parley|account)\b`)
 )
 
 // ReadMatches reads lines such as "U024BE7LH ada", also as a spreadsheet saves them.
 func ReadMatches(file io.Reader) (matches []Match, err error) {
 	in := textio.NewReader(file)
 	unquote := func(field string) string { return strings.TrimPrefix(strings.Trim(field, "\"' \u00a0"), "@") }
+	separator := ","
 	for n := 1; ; n++ {
 		line, err := in.Line()
 		if err == io.EOF {
@@ -34,7 +40,11 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 		if fault, hint := textio.Check(line); fault != "" {
 			return nil, refusal(hint, "line %d %s", n, fault)
 		}
-		line, _, _ = strings.Cut(" "+strings.ReplaceAll(line, "\u00a0", " "), " #")
+		if named := matchSeparator.FindStringSubmatch(line); named != nil && len(matches) == 0 {
+			separator = cmp.Or(named[1], separator)
+			continue
+		}
+		line = matchComment.ReplaceAllString(strings.NewReplacer("\u00a0", " ", separator, ",").Replace(line), "")
 		if line = strings.TrimSpace(line); strings.Trim(line, "\t ,;\"\x1a") == "" || len(matches) == 0 && matchHeader.MatchString(line) {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 var fileSentences = map[string]sentence{
 	"E_EMPTY":        {exit.Data, "{file} is empty", ""},
 	"E_TOO_LARGE":    {exit.Data, "{file} is larger than the cluster takes", "the limit is the setting max-file"},
-	"E_NO_SPACE":     {exit.NotApplied, "the servers have no space left for {file}", "whoever runs them must make room; messages without files may still work"},
+	"E_NO_SPACE":     {exit.NotApplied, "the servers have no space left for {file}", diskRemedy + ". Messages without files may still work"},
 	"E_NO_SUCH_FILE": {exit.NoSuch, "{file} is gone, or is not for you", "its message may have been taken back"},
 	"E_FILE_LOST":    {exit.NoSuch, "{file} is lost: no server has it", "ask its sender for it, or whoever runs the servers for a backup"},
 	"E_STALLED":      {exit.NotApplied, "{file} moved too slowly, and the servers gave up", "run the command again on a faster connection"},
@@ -75,3 +75,6 @@ func OfTransfer(err error, name string) error {
 	}
 	return problem
 }
+
+const diskRemedy = "a server's disk is full. An operator must free space there, or an administrator must erase a room or old messages; " +
+	"parleyd status says how"

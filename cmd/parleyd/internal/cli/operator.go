@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet"
 )
 
@@ -36,8 +37,17 @@ func AskServer(ctx context.Context, data string, call func(context.Context) erro
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
 func ExplainCallError(data string, err error) error {
+	if err != nil && strings.Contains(err.Error(), "is there a majority?") {
+		if full := blameFullDisks(data); full != nil {
+			return full
+		}
+	}
 	var refused *realnet.RefusedError
 	switch {
+	case errors.As(err, &refused) && refused.Code == chat.Code(replica.NoSpace):
+		return noSpaceError(data, refused)
+	case NoRoomForSnapshot(err):
+		return &Error{ExitNo, fmt.Errorf("the disk of %s has no room for a copy of the server's rows", data), FullDiskRemedy(true)}
 	case errors.Is(err, realnet.ErrNotRunning):
 		if _, err := realnet.LoadHome(data); err != nil {
 			return ExplainDataError(data, err)

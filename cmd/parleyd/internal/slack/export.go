@@ -168,7 +168,7 @@ func (e *export) explain(err error, beside string) error {
 	}
 	if realnet.DiskFull(err) {
 		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the export in %s: %w", cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
-			"it needs room for the files, and for temporary data of about "+cli.Size(2*storage.DirSize(filepath.Join(e.data, "store"))).Rounded()+"; "+storage.ScratchRemedy)
+			"it needs room for the files, and for temporary data of about "+cli.Size(storage.RoomForCopies(e.data, 2)).Rounded()+"; "+storage.ScratchRemedy)
 	}
 	return fmt.Errorf("no export was written: %w", err)
 }

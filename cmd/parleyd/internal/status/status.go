@@ -125,6 +125,9 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 		if err := view.print(io.Out, f.json); err != nil {
 			return err
 		}
+		if cluster, is := view.(*View); is && !f.json {
+			cluster.printCopies(io.Err)
+		}
 		if !f.watch {
 			return view.verdict()
 		}

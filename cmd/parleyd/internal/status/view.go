@@ -53,6 +53,8 @@ type View struct {
 
 	siteView
 
+	Copies []copyView `json:"copies,omitempty"` // no problems: the cluster is well, and the copy may have ended
+
 	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
 	topics    map[string]string // of the members' problems, by text
 	leading   time.Duration
@@ -106,7 +108,8 @@ type MemberView struct {
 
 	warningTopics, toldWarnings []string
 
-	push *pushView
+	push   *pushView
+	copies []copyView
 
 	unlinked bool // the leader has no link to it
 	leader   uint64
@@ -148,6 +151,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 	v.findDomain(replies)
 	v.findFiles(replies)
 	v.findPush()
+	v.findCopies()
 	v.Erasure = erasureOf(v.Members...)
 	v.compare()
 	v.weigh()
@@ -186,6 +190,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.Files, d.push, d.Erasure = memberFilesOf(r), pushViewOf(d.ID, r), memberErasureOf(r)
 	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
 	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()
+	d.separateCopies()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
 	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
 	d.Feeds, d.Accounts, d.Sessions, d.leader = r.GetFeeds(), r.GetAccounts(), r.GetSessions(), r.GetLeader()
@@ -354,9 +359,24 @@ func (v *View) verdict() error {
 		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"}, v.Wrong...)
 		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), v.leaderRemedy())
 	case v.Health == "degraded":
-		return &cli.Error{Code: cli.ExitNo, Err: errors.New(strings.Join(v.Wrong, "; "))}
+		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.Wrong, "; ")), v.diskRemedy())
 	}
 	return nil
+}
+
+// diskRemedy is empty unless a server refuses messages for lack of space.
+func (v *View) diskRemedy() string {
+	short, fullVoters := false, 0
+	for _, m := range v.Members {
+		short = short || m.Space == "short" || m.Space == "full"
+		if m.Space == "full" && m.Role == "voter" {
+			fullVoters++
+		}
+	}
+	if !short {
+		return ""
+	}
+	return cli.FullDiskRemedy(v.voters() == 1 || 2*fullVoters < v.voters())
 }
 
 // leaderRemedy is for a cluster without a leader. It names recover only if too few voters answer to elect one.

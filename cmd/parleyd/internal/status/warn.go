@@ -84,6 +84,9 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 	for _, text := range v.Wrong {
 		l.Seen = append(l.Seen, chat.Warn{Topic: fitWarning(cmp.Or(v.topics[text], subject(text))), Text: fitWarning(text)})
 	}
+	for _, c := range v.Copies {
+		l.Seen = append(l.Seen, chat.Warn{Topic: copyTopic + c.Of, Text: fitWarning(c.Text)})
+	}
 	return l, ok
 }
 

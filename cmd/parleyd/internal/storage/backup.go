@@ -76,7 +76,7 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c.file, c.err = args[0], io.Err
 			if cmd.Flags().Changed("recipient") {
-				if c.recipients, err = backupcrypt.ParseRecipients(strings.Join(recipients, ",")); err != nil {
+				if c.recipients, err = backupcrypt.ParseRecipients(strings.Join(recipients, "\n")); err != nil {
 					return cli.Usage("--recipient: %v", err)
 				}
 			}
@@ -159,7 +159,7 @@ func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Hom
 	}
 	if realnet.DiskFull(err) {
 		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", full,
-			cli.Size(4*DirSize(filepath.Join(c.data, "store"))).Rounded())
+			cli.Size(RoomForCopies(c.data, 4)).Rounded())
 	}
 	return err
 }
@@ -201,7 +201,7 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 		if at := new(fs.PathError); errors.As(err, &at) && at.Path == draft { // there is no room for the backup itself
 			scratch = own
 		}
-		return scratchError(err, scratch, 2*DirSize(filepath.Join(c.data, "store")))
+		return scratchError(err, scratch, RoomForCopies(c.data, 4))
 	}
 	b, done, err := openBackup(ctx, draft, draft)
 	if err != nil {
@@ -209,7 +209,7 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 	}
 	defer done()
 	if err := trialRestore(ctx, b, scratch); err != nil {
-		return scratchError(err, scratch, 3*int64(b.Head.Size))
+		return scratchError(err, scratch, DirSize(own)+roomToRestore(int64(b.Head.Size)))
 	}
 	if err := deliver(draft, b); err != nil {
 		return err
@@ -351,7 +351,7 @@ func withBackup(ctx context.Context, std cli.Stdio, file, scratch string, do fun
 			return err
 		}
 		if err := errors.Join(CopyUntil(ctx, f, std.In), f.Close()); err != nil {
-			return scratchError(fmt.Errorf("read the backup from standard input: %w", err), own, 4*DirSize(own))
+			return scratchError(fmt.Errorf("read the backup from standard input: %w", err), own, 0)
 		}
 		b, done, err := openBackup(ctx, kept, "standard input")
 		if err != nil {
@@ -405,7 +405,7 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 	return withBackup(ctx, io, file, scratch, func(b *backup.Backup) error {
 		return InScratch(ctx, ScratchRemedy, places, func(own string) error {
 			if err := trialRestore(ctx, b, own); err != nil {
-				return scratchError(err, filepath.Dir(own), 3*int64(b.Head.Size))
+				return scratchError(err, own, roomToRestore(int64(b.Head.Size)))
 			}
 			describeBackup(io.Out, file, b)
 			return verifyFiles(ctx, io, file, b, sources)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -317,23 +316,6 @@ func (f *backupFolder) spared() map[string]bool {
 // lostFuture ends the name of a backup that holds what the cluster has lost by going back in time. It is never deleted.
 const lostFuture = ".before-rollback.backup"
 
-// setAsideLostFuture renames the backups that are further in the log than a later one. The log will pass them again, so only
-// their names can keep them.
-func (f *backupFolder) setAsideLostFuture(ctx context.Context, now time.Time) (err error) {
-	lowest := uint64(math.MaxUint64)
-	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
-		if b.prefix != f.prefix || !b.intact(now) {
-			return false
-		}
-		if lowest = min(lowest, b.head.Index); b.head.Index == lowest {
-			return false
-		}
-		err = errors.Join(err, f.move(ctx, b, strings.TrimSuffix(b.name, ".backup")+lostFuture))
-		return true
-	})
-	return err
-}
-
 // move renames a backup, which has a manifest at every moment if it has one now.
 func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
 	if size, has := f.manifests[b.name]; has {
@@ -402,21 +384,24 @@ func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 	return shared.Sweep(ctx)
 }
 
-// prune deletes the files that are older than the newest keep intact backups.
-func (f *backupFolder) prune(ctx context.Context, keep int, now time.Time) (err error) {
-	if err := f.setAsideLostFuture(ctx, now); err != nil {
+// prune deletes the files that are older than the newest keep intact backups. The plan's last one has just been made.
+func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time) (err error) {
+	if err := f.setAsideLostFuture(ctx, plan); err != nil {
 		return err
 	}
+	f.orderByLog(plan)
+	defer func() { slices.SortFunc(f.files, f.newestFirst) }()
+	keep := plan.keep - 1
 	f.dropStrayManifests(ctx)
 	spared := f.spared()
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
 		switch {
-		case spared[b.prefix] || b.foreign || b.readAt.IsZero():
+		case b.name == plan.last || spared[b.prefix] || b.foreign || b.readAt.IsZero():
 		case keep == 0:
 			failed := f.delete(ctx, b.name)
 			err = cmp.Or(err, failed)
 			return failed == nil
-		case b.intact(now):
+		case b.intact(now) || f.isInLog(b):
 			keep--
 		}
 		return false

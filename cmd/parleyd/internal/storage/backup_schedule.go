@@ -39,6 +39,8 @@ type BackupPlan struct {
 	// These two show that the folder has lost something, also after a restart.
 	last  string // the name of the latest backup
 	mount string // the mount point of the disk that has it
+
+	ahead string // the names of backups that are dated after one that was made later, with spaces between them
 }
 
 // backupChoice is what a server or its cluster asks for, as a command line has it. Empty: nothing.
@@ -82,6 +84,7 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	}
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
 		p.last, p.mount = old["last-backup"], old["backup-mount"]
+		p.ahead = old["backups-ahead"]
 	}
 	if text := cmp.Or(p.own.every, p.cluster.every); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
 		p.every, p.own.every, err = defaultPlan.every, "", fmt.Errorf("%s is damaged: backup-every is %q", setup.RememberedFile(data), text)
@@ -102,6 +105,7 @@ func (p BackupPlan) save(data string) error {
 		"backups": p.own.dir, "backup-every": p.own.every, "backup-keep": p.own.keep,
 		"cluster-backup-every": p.cluster.every, "cluster-backup-keep": p.cluster.keep, clusterRecipient: p.recipient,
 		"last-backup": p.last, "last-backup-folder": cli.Either(p.last == "", "", p.Dir), "backup-mount": p.mount,
+		"backups-ahead": p.ahead,
 	})
 }
 

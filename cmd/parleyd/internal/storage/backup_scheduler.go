@@ -255,8 +255,9 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	}
 	defer s.expect(0, s.plan.Dir+" does not answer")()
 	s.plan.last, s.plan.mount, s.failed = name, mountPoint(s.plan.Dir), nil
+	s.plan.ahead = s.folder.datedAhead(s.plan)
 	s.save() // before the one that it names is deleted
-	if err := s.folder.prune(ctx, s.plan.keep, s.now()); err != nil {
+	if err := s.folder.prune(ctx, s.plan, s.now()); err != nil {
 		s.failed = fmt.Errorf("old backups pile up: %w", err)
 		s.log.Error("an old backup cannot be deleted", "err", err)
 	}

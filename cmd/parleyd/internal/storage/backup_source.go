@@ -42,6 +42,16 @@ func (c *creation) fetch(ctx context.Context, home *realnet.Home, scratch string
 		}
 	}
 	err = c.ask(ctx, home, take)
+	if cli.NoRoomForSnapshot(err) {
+		if home.Alone() { // its files have all that was acknowledged, and people want a backup before they erase
+			err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(""))
+			if !errors.Is(err, sqlite.ErrChanging) {
+				return end, c.refuse(err)
+			}
+		}
+		return "", cli.Fail(cli.ExitNo, fmt.Errorf("no backup was made: the disk of %s has no room for a copy of the server's rows", c.data),
+			"make room there, or stop the server and give this command again: then it needs no room on that disk")
+	}
 	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled { // the schedule must not lock the store of a server that restarts
 		err = c.refuse(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
 	}

@@ -8,14 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"parley/cmd/internal/backupfiles"
 	"parley/cmd/internal/bucket"
 	"parley/cmd/internal/place"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/realnet"
@@ -93,7 +91,7 @@ func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.
 		case errors.Is(err, fs.ErrNotExist):
 			return nameABackup(ctx, folder, fmt.Errorf("there is no backup %s", at))
 		case err != nil:
-			return scratchError(err, filepath.Dir(own), 4*DirSize(own))
+			return err
 		}
 		b, done, err := openBackup(ctx, kept, at.String())
 		if err != nil {
@@ -116,10 +114,11 @@ func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string)
 	defer r.Close()
 	line := progress.From(ctx)
 	defer line.Start("downloading the backup", sizes[name], progress.Bytes)()
-	return WriteSynced(file, func(w io.Writer) error {
+	err = WriteSynced(file, func(w io.Writer) error {
 		_, err := io.Copy(w, line.Reader(r))
 		return err
 	})
+	return scratchError(err, filepath.Dir(file), sizes[name]+roomToRestore(sizes[name]))
 }
 
 // nameABackup fails, and lists the newest backups of a folder. It chooses none: all founders must begin with the same.
@@ -132,26 +131,6 @@ func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder), "give the URL that --backups had, with its prefix")
 	}
 	return cli.Fail(cli.ExitUsage, why, hint)
-}
-
-// newestBackups is a hint for somebody who has named a folder in place of a backup. It is empty if there is no scheduled one.
-func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
-	entries, err := folder.entries(ctx)
-	var found [][]string // the parts of names: see backupName
-	for _, e := range entries {
-		if parts := backupName.FindStringSubmatch(e.Name()); parts != nil {
-			found = append(found, parts)
-		}
-	}
-	if err != nil || len(found) == 0 {
-		return "", err
-	}
-	slices.SortStableFunc(found, func(a, b []string) int { return strings.Compare(b[3], a[3]) })
-	hint := fmt.Sprintf("name one. These are the newest of %d:", len(found))
-	for _, parts := range found[:min(len(found), 10)] {
-		hint += "\n  " + shell.Path(folder.path(parts[0]))
-	}
-	return hint, nil
 }
 
 // backupBucket is the backupStorage of a folder in a bucket.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -28,11 +29,13 @@ func ScratchFlag(cmd *cobra.Command, to *string, usual string) {
 // ScratchRemedy is the hint for temporary data that cannot go to its usual place.
 const ScratchRemedy = "--scratch DIR takes another place"
 
+const scratchPrefix = ".parley-scratch-"
+
 // InScratch has do work in a new directory, in the first of places that takes one. If none does, hint says what helps.
 func InScratch(ctx context.Context, hint string, places []string, do func(dir string) error) (err error) {
 	var dir string
 	for _, place := range places {
-		if dir, err = os.MkdirTemp(place, ".parley-scratch-"); err == nil {
+		if dir, err = os.MkdirTemp(place, scratchPrefix); err == nil {
 			break
 		}
 	}
@@ -51,14 +54,32 @@ func InScratch(ctx context.Context, hint string, places []string, do func(dir st
 	return err
 }
 
-// scratchError names the directory that has no room for temporary data, and how much that is.
+// emptyStoreRoom is what a store takes while it is made, however few rows it has: pages for each table, and their WAL.
+const emptyStoreRoom = 1 << 20
+
+// roomToRestore is the room for a store that is made from a snapshot of so many bytes.
+func roomToRestore(snapshot int64) int64 { return emptyStoreRoom + 4*snapshot }
+
+// RoomForCopies is the room for n copies of the store of the server in data.
+func RoomForCopies(data string, n int64) int64 {
+	return emptyStoreRoom + n*DirSize(filepath.Join(data, "store"))
+}
+
+// scratchError names the directory that has no room for temporary data. need is all that the command takes there; 0: not known.
 func scratchError(err error, dir string, need int64) error {
 	if errors.As(err, new(*cli.Error)) || !realnet.DiskFull(err) {
 		return err
 	}
 	free, _ := realnet.FreeSpace(dir)
-	return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for temporary data in %s: about %s are needed, and %s are free: %w",
-		dir, cli.Size(need).Rounded(), cli.Size(free).Rounded(), err), "make room there, or choose another place: --scratch DIR")
+	if strings.HasPrefix(filepath.Base(dir), scratchPrefix) { // it is gone when people read this
+		free, dir = free+DirSize(dir), filepath.Dir(dir)
+	}
+	amounts := fmt.Sprintf("about %s are needed, and %s are free", cli.Size(need).Rounded(), cli.Size(free).Rounded())
+	if need <= free {
+		amounts = fmt.Sprintf("more than the free %s are needed, or a quota or the inodes have run out", cli.Size(free).Rounded())
+	}
+	return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for temporary data in %s: %s: %w", dir, amounts, err),
+		"make room there, or choose another place: --scratch DIR")
 }
 
 // FolderFor gives the directory of a file that is to be made there.

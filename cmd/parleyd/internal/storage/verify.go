@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -106,7 +105,7 @@ func (v *verification) inDepth(ctx context.Context, io cli.Stdio) error {
 			}
 			return v.checkFiles(ctx, io, w.Home)
 		})
-		return cli.ExplainDataError(v.data, scratchError(err, filepath.Dir(own), 2*DirSize(filepath.Join(v.data, "store"))))
+		return cli.ExplainDataError(v.data, scratchError(err, own, RoomForCopies(v.data, 2)))
 	})
 }
 

@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"parley/cmd/internal/backupfiles"
@@ -33,7 +32,7 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered
 			_, err := readRows(ctx, data, w.Store, own, files.Take)
 			return err
 		})
-		return scratchError(err, filepath.Dir(own), 2*DirSize(filepath.Join(data, "store")))
+		return scratchError(err, own, RoomForCopies(data, 2))
 	})
 	return files, err
 }

@@ -81,7 +81,7 @@ const TEXTS = {
   E_IS_REPLY: 'That message is a reply in a thread. Answer in that thread.',
   E_NAME_TAKEN: 'That name is taken.',
   E_NO_SESSION: 'This browser was signed out.',
-  E_NO_SPACE: 'The server’s disk is full. Tell an administrator.',
+  E_NO_SPACE: 'The server’s disk is full. Ask an administrator to free space, or to erase old messages.',
   E_NO_SUCH_INVITE: 'This invite has expired or is used up. Ask for a new one.',
   E_NO_SUCH_MESSAGE: 'That message is not there.',
   E_NO_SUCH_ROOM: 'There is no such room, or it is archived, or only its members see it.',

@@ -37,7 +37,7 @@ export function explainUpload({ code, label = '', why = '' }) {
   if (code === 'E_EMPTY')
     return 'The file is empty. If it is still being written or downloaded, attach it again later.';
   if (code === 'E_NO_SPACE')
-    return 'The servers have no room for this file. Ask an operator for more disk space. You can still send texts.';
+    return 'The servers have no room for this file. Ask an administrator to free disk space, or to erase old files.';
   if (code === 'E_BUCKET')
     return `The storage for files does not work${why && ` (${why})`}. Try again later, or tell an operator.`;
   return explain(code, { why });

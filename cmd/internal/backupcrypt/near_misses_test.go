@@ -1,0 +1,52 @@
+package backupcrypt
+
+import (
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+)
+
+// A text that is nearly a key works, or its error says what it is. No error repeats a key.
+func TestNearMissesOfKeys(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	fill := strings.NewReplacer("PUB", key.Recipient().String(), "SEC", key.String()).Replace
+	check := func(text, want string, err error) {
+		t.Helper()
+		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || IsSecret(err.Error())) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+	for text, want := range map[string]string{
+		"\ufeff# ada, at home\r\nPUB\r\n":    "",
+		"PUB\t# ada":                         "",
+		`"PUB"; 'PUB'`:                       "",
+		"# ada PUB":                          "inside a comment",
+		"# public key: PUB\nSEC":             "the secret key",
+		"/etc/parley/recipients":             "path of a file",
+		"my keys.txt":                        "path of a file",
+		"Public key: PUB":                    "other text",
+		"KEY=PUB":                            "other text",
+		"ssh-ed25519 AAAA/b ada@example.com": "SSH key",
+		"PUBx":                               "mistyped",
+	} {
+		_, err := ParseRecipients(fill(text))
+		check(text, want, err)
+	}
+	for text, want := range map[string]string{
+		"# public key: PUB\rSEC\r":            "",
+		"# public key: PUB SEC":               "inside a comment",
+		`# public key: PUB\nSEC`:              "inside a comment",
+		"# public key: PUB":                   "has no key",
+		`"SEC"`:                               "other text",
+		"KEY=SEC":                             "other text",
+		"SEC # ada":                           "other text",
+		"-----BEGIN OPENSSH PRIVATE KEY-----": "SSH",
+	} {
+		_, err := ReadIdentities(strings.NewReader(fill(text)))
+		check(text, want, err)
+	}
+}

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/realnet"
+)
+
+const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. " +
+	"Delete nothing in the folders store and files. The server goes on by itself"
+
+// FullDiskRemedy names the ways out for a server that refuses messages. canErase: the cluster still takes commands that erase.
+func FullDiskRemedy(canErase bool) string {
+	if canErase {
+		return freeSpaceRemedy + ".\nOr erase, which frees space within ten minutes: parleyd room delete ROOM, or parleyd retention DAYS"
+	}
+	return freeSpaceRemedy + ".\nTo get room for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
+}
+
+// NoRoomForSnapshot reports whether a running server could not give its rows, because it writes them to its own disk first.
+// Only the text of that error crosses the socket.
+func NoRoomForSnapshot(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "no room for a snapshot")
+}
+
+// noSpaceError is for a command that the server in data has refused for lack of space.
+func noSpaceError(data string, refused *realnet.RefusedError) error {
+	text := "a server's disk is too full for this command"
+	if home, err := realnet.LoadHome(data); err == nil && home.Alone() {
+		free, _ := realnet.FreeSpace(data)
+		text = fmt.Sprintf("the disk of %s is too full for this command: %s are free", data, Size(free).Rounded())
+	}
+	return &Error{ExitNo, explainedRefusal{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
+}
+
+// blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
+func blameFullDisks(data string) error {
+	home, err := realnet.LoadHome(data)
+	keys, keysErr := realnet.ReadKeys(data)
+	if errors.Join(err, keysErr) != nil {
+		return nil
+	}
+	ctx, stop := context.WithTimeout(context.Background(), time.Second)
+	defer stop()
+	servers := home.Servers()
+	full := make([]string, len(servers))
+	var asking sync.WaitGroup
+	for i, server := range servers {
+		asking.Go(func() {
+			if r, err := keys.AskStatus(ctx, server.Address); err == nil && r.GetFull() && r.GetLeader() != 0 {
+				full[i] = realnet.NodeName(server.ID)
+			}
+		})
+	}
+	asking.Wait()
+	full = slices.DeleteFunc(full, func(name string) bool { return name == "" })
+	if len(full) == 0 {
+		return nil
+	}
+	hint := FullDiskRemedy(false)
+	if 2*len(full) < len(servers) {
+		hint = freeSpaceRemedy + ".\nMeanwhile give the command on another server, and start those that are down"
+	}
+	return &Error{ExitNo, fmt.Errorf("no answer in time: the disk is full on %s. The command may still take effect", strings.Join(full, ", ")), hint}
+}

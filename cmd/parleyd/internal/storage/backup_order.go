@@ -1,0 +1,118 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/backupfiles"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+)
+
+// A backup's name has the date of a clock that may have been wrong. So the backups of one cluster are ordered by their place in the
+// log. A later date with an earlier place means a rollback, unless the server has seen its clock go back: see BackupPlan.ahead.
+
+// isInLog reports whether b is a whole backup of the present cluster, whatever its date is.
+func (f *backupFolder) isInLog(b *backupFile) bool {
+	return b.prefix == f.prefix && b.bad == nil && !b.readAt.IsZero()
+}
+
+func (p BackupPlan) isAhead(b *backupFile) bool { return strings.Contains(p.ahead, b.name) }
+
+// datedAhead returns the new value of plan.ahead, once the plan's last backup is made.
+func (f *backupFolder) datedAhead(plan BackupPlan) string {
+	var names []string
+	for _, b := range f.files {
+		if b.prefix == f.prefix && (b.name > plan.last || plan.isAhead(b)) {
+			names = append(names, b.name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// setAsideLostFuture renames the backups that are further in the log than one that was made later. The log will pass them again,
+// so only their names can keep them.
+func (f *backupFolder) setAsideLostFuture(ctx context.Context, plan BackupPlan) (err error) {
+	lowest := f.find(plan.last).head.Index
+	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
+		switch {
+		case !f.isInLog(b):
+		case b.head.Index > lowest:
+			err = errors.Join(err, f.move(ctx, b, strings.TrimSuffix(b.name, ".backup")+lostFuture))
+			return true
+		case !plan.isAhead(b):
+			lowest = b.head.Index
+		}
+		return false
+	})
+	return err
+}
+
+// orderByLog puts the backup that holds most first. Of two that hold the same, one with a trusted date comes first.
+func (f *backupFolder) orderByLog(plan BackupPlan) {
+	sortAmong(f.files, f.isInLog, func(a, b *backupFile) int {
+		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), falseFirst(plan.isAhead(a), plan.isAhead(b)))
+	})
+}
+
+// sortAmong sorts the chosen elements of a list stably, and leaves the others in their places.
+func sortAmong[T any](list []T, chosen func(T) bool, compare func(a, b T) int) {
+	sorted := slices.DeleteFunc(slices.Clone(list), func(e T) bool { return !chosen(e) })
+	slices.SortStableFunc(sorted, compare)
+	for i, e := range list {
+		if chosen(e) {
+			list[i], sorted = sorted[0], sorted[1:]
+		}
+	}
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// listedBackup is a scheduled backup of any server, which nobody has checked.
+type listedBackup struct {
+	name, cluster, date string
+	index               uint64 // 0: not known
+}
+
+// newestBackups is a hint for somebody who has named a folder in place of a backup. It is empty if there is no scheduled one.
+func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
+	entries, err := folder.entries(ctx)
+	var found []listedBackup
+	clusters := map[string]bool{}
+	for _, e := range entries {
+		if parts := backupName.FindStringSubmatch(e.Name()); parts != nil && e.Mode().IsRegular() {
+			index, _ := backupfiles.Folder{Place: folder.Place()}.IndexOf(ctx, e.Name()) // without it, the date counts
+			found = append(found, listedBackup{e.Name(), parts[2], parts[3], index})
+			clusters[parts[2]] = true
+		}
+	}
+	if err != nil || len(found) == 0 {
+		return "", err
+	}
+	now := time.Now().Add(time.Minute).UTC().Format(backupTime) // clocks differ a little
+	slices.SortStableFunc(found, func(a, b listedBackup) int {
+		return cmp.Or(falseFirst(a.date > now, b.date > now), strings.Compare(b.date, a.date))
+	})
+	for cluster := range clusters {
+		inLog := func(b listedBackup) bool { return b.cluster == cluster && b.index != 0 }
+		sortAmong(found, inLog, func(a, b listedBackup) int { return cmp.Compare(b.index, a.index) })
+	}
+	hint := fmt.Sprintf("name one. These are the newest of %d:", len(found))
+	for _, b := range found[:min(len(found), 10)] {
+		hint += "\n  " + shell.Path(folder.path(b.name)) + cli.Either(b.date > now, "  # dated in the future", "")
+	}
+	return hint, nil
+}

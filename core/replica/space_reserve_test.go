@@ -1,0 +1,41 @@
+package replica_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// The only voter erases on a full disk. It asks for ballast only for that, and refuses an operator at once when all is spent.
+func TestErasingInTheReserve(t *testing.T) {
+	a, people := inTeam(t, "ada")
+	a.useReserve = true
+	a.site.Crash()
+	a.open()
+	ada, send := people[0], chat.Send{To: "ada", Body: "secret"}
+	unsend, retention := chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}, replica.Operate{Command: chat.SetRetention{}}
+	asked := func() bool { return slices.Contains(a.notes, replica.Note{Kind: replica.BallastWanted}) }
+	a.want(a.do(ada, send), session.Applied, "")
+
+	a.step(replica.Disk{Ballast: 64 << 20})
+	a.want(a.do(ada, send), session.NotApplied, "E_NO_SPACE")
+	a.wait(time.Minute)
+	if asked() {
+		t.Error("it asks for ballast, although nobody erases")
+	}
+	a.want(a.do(ada, unsend), session.NotApplied, "E_NO_SPACE")
+	if !asked() {
+		t.Error("it asks for no ballast")
+	}
+
+	a.step(replica.Disk{Free: -32 << 20, Ballast: 32 << 20, Released: 32 << 20})
+	a.want(a.do(ada, unsend), session.Applied, "")
+	a.want(a.do(ada, send), session.NotApplied, "E_NO_SPACE")
+
+	a.step(replica.Disk{Free: -61 << 20, Released: 64 << 20})
+	a.want(a.ask(ada, retention), session.NotApplied, "E_NO_SPACE")
+}
