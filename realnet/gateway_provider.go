@@ -34,6 +34,14 @@ func (g *Gateway) SignInAddress(ctx context.Context, state, challenge string, fr
 	return address, nil
 }
 
+// SignOutAddress returns where a browser ends its session at the company's provider. It is empty if the provider
+// names no such page, or does not answer.
+func (g *Gateway) SignOutAddress(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, signInWithin)
+	defer cancel()
+	return g.server.provider.client.Load().SignOutAddress(ctx)
+}
+
 // EndProviderSession ends the devices that a provider's logout token names, and returns chat.OK once that is committed.
 // After chat.ProviderAway the token may work later. Any other code is final.
 func (g *Gateway) EndProviderSession(ctx context.Context, conn *GatewayConn, token string) chat.Code {

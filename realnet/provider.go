@@ -30,6 +30,7 @@ type providerWorkers struct {
 	working    sync.WaitGroup
 	signIns    atomic.Int32  // that wait or are being exchanged
 	exchanging chan struct{} // a place for each exchange
+	exchanged  exchangedCodes
 
 	unchecked atomic.Pointer[uncheckedRefresh] // the last one
 
@@ -93,6 +94,7 @@ func (w *providerWorkers) clientFor(p chat.Provider) *openid.Client {
 // handOutToProvider begins what the replica asks for. Each job is answered once.
 func (l *loop) handOutToProvider() {
 	w := l.provider
+	w.noteReplies(l.out.Replies)
 	for _, job := range l.out.Proofs {
 		if job.Way != chat.ByProvider {
 			continue
@@ -105,7 +107,9 @@ func (l *loop) handOutToProvider() {
 		w.signIns.Add(1)
 		w.working.Go(func() {
 			defer w.signIns.Add(-1)
-			l.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: w.signIn(job.Provider, secrets)}})
+			sent := parsePageProof(secrets.Proof)
+			proof := w.signIn(job, secrets, sent)
+			l.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: proof, ConfirmName: sent.Confirm}})
 		})
 	}
 	for _, job := range l.out.Refreshes {
@@ -115,7 +119,10 @@ func (l *loop) handOutToProvider() {
 
 const signInFailed = "a company sign-in has failed"
 
-func (w *providerWorkers) signIn(p chat.Provider, secrets wire.Secrets) chat.Proof {
+func (w *providerWorkers) signIn(job replica.CheckProof, secrets wire.Secrets, sent pageProof) chat.Proof {
+	if sent.Kept {
+		return w.exchanged.reuse(job, sent.Proof, w.server.now())
+	}
 	refuse := func(code chat.Code, err error) chat.Proof {
 		w.log(signInFailed, "reason", err)
 		return chat.Proof{Refusal: code}
@@ -132,10 +139,11 @@ func (w *providerWorkers) signIn(p chat.Provider, secrets wire.Secrets) chat.Pro
 	if err != nil {
 		return refuse(chat.ProviderAway, err)
 	}
-	person, err := w.clientFor(p).Exchange(ctx, secret, secrets.Proof)
+	person, err := w.clientFor(job.Provider).Exchange(ctx, secret, secrets.Proof)
 	if err != nil {
 		return refuse(openid.CodeOf(err), err)
 	}
+	w.exchanged.add(exchangedCode{job: job, proof: sent.Proof, person: person, until: w.server.now() + keepClaims})
 	if len(secrets.Invite) == 0 {
 		w.server.post(happening{reached: func() { w.logRefusal(person) }})
 	}

@@ -40,7 +40,7 @@
 // Ways in: proofs beside passwords, company sign-in, second factors, and the ages of sessions. They may use accounts, invites and warnings. Every command
 // that opens a device asks way.go.
 //
-//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go provider.go provider_link.go provider_removal.go import_address.go
+//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go provider_removal.go import_address.go
 //	factor.go factor_proof.go factor_rows.go
 //
 // Administration: roles, invites, departures, the record of actions, and warnings. It may use accounts, rooms, programs and reports.

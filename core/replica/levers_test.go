@@ -179,6 +179,11 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 		{"E_PROVIDER_AWAY", true, passwords, signInAfter(chat.Proof{Refusal: chat.ProviderAway})},
 		{"E_NOT_ADMITTED", true, passwords, signInAfter(chat.Proof{Claims: chat.Claims{Subject: "eve"}})},
 		{"E_NO_PROVIDER", true, passwords, func(a *alone) replica.Reply { newest(a); return a.call(signInCall(3, chat.ByProvider)) }},
+		{"E_NAME_NEEDED", false, passwords, func(a *alone) replica.Reply {
+			a.setProvider(1)
+			a.provider.confirm = true
+			return a.call(signInCall(3, chat.ByProvider))
+		}},
 		{"E_NOT_APPROVED", false, passwords, func(a *alone) replica.Reply { newest(a); return a.call(signInCall(3, chat.ByApproval)) }},
 		{"E_PROOF_NEEDED", true, passwords, func(a *alone) replica.Reply { return a.do(newest(a), chat.ApproveDevice{}) }},
 		{"E_LINK_NEEDED", true, passwords, func(a *alone) replica.Reply {

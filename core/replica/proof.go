@@ -28,6 +28,8 @@ type ProofChecked struct {
 	ID    uint64
 	Busy  bool
 	Proof chat.Proof // the replica fills in its Way, Version and Account
+
+	ConfirmName bool // the caller wants no new account under a name that the person has not seen: see NameNeeded
 }
 
 func (ProofChecked) isInput() {}
@@ -35,6 +37,11 @@ func (ProofChecked) isInput() {}
 // NotApproved means that nobody has approved this device yet, or the approval has expired.
 // Not applied: type the device's code into the page. The clients ask again by themselves.
 const NotApproved Code = "E_NOT_APPROVED"
+
+// NameNeeded means that a company sign-in would make a new account, and the caller has asked to confirm its name.
+// `Result.Label` has a free name, or is empty if the provider's claims give none.
+// Not applied: sign in again with a free name. The page asks the person for it.
+const NameNeeded Code = "E_NAME_NEEDED"
 
 // pendingProof is a command whose proof the shell is checking.
 type pendingProof struct {
@@ -127,9 +134,26 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 		m.redirect(&w.call, out)
 	case in.Busy:
 		m.busy(&w, out)
+	case in.ConfirmName:
+		m.confirmName(w, out)
 	default:
 		m.proved(w, out)
 	}
+}
+
+// confirmName keeps a sign-in out of the log until its person has accepted the new account's name, which never
+// changes. If somebody takes that name before the entry is applied, Apply adds a number.
+func (m *Machine) confirmName(w waiting, out *Output) {
+	c, signsIn := w.call.Command.(chat.SignIn)
+	evidence := chat.Evidence{Proof: w.evidence.Proof, Invite: w.call.Invite}
+	proposal, needed := m.chat.NameToConfirm(c, evidence, m.clusterNow(m.now))
+	if !signsIn || !needed {
+		m.proved(w, out)
+		return
+	}
+	m.door.traceless(w.origin())
+	m.reply(&w.call, Reply{Class: session.NotApplied, Code: string(NameNeeded), Pos: m.pos(m.applied),
+		Result: chat.Result{Label: proposal}}, out)
 }
 
 // proved goes on with a command of which nothing is left to check. No limit holds up a rescue.

@@ -14,6 +14,7 @@ import (
 // identityProvider answers for the shell. It leaves refreshes to the test.
 type identityProvider struct {
 	answer    chat.Proof
+	confirm   bool
 	silent    bool
 	proofs    []replica.CheckProof
 	refreshes []replica.Refresh
@@ -23,7 +24,7 @@ func (p *identityProvider) do(out *replica.Output) (answers []replica.Input) {
 	p.proofs, p.refreshes = append(p.proofs, out.Proofs...), append(p.refreshes, out.Refreshes...)
 	for _, check := range out.Proofs {
 		if !p.silent {
-			answers = append(answers, replica.ProofChecked{ID: check.ID, Proof: p.answer})
+			answers = append(answers, replica.ProofChecked{ID: check.ID, Proof: p.answer, ConfirmName: p.confirm})
 		}
 	}
 	return answers
@@ -142,5 +143,28 @@ func TestLeaderEndsOldSessions(t *testing.T) {
 	a.wait(6 * time.Second)
 	if r := a.ask(ada, replica.Whoami{}); r.Code != "E_NO_SESSION" || r.Why != "the time limit for sessions" {
 		t.Errorf("answered %q %q", r.Code, r.Why)
+	}
+}
+
+// A caller who asks for it gets an account only under the name that it has given. Whoever has an account is not asked.
+func TestNewAccountWaitsForItsName(t *testing.T) {
+	a := start(t, withPasswords)
+	a.setProvider(1)
+	a.provider.confirm = true
+	for i, row := range []struct{ username, wish, code, label string }{
+		{"cy", "", "E_NAME_NEEDED", "cy"},
+		{"", "", "E_NAME_NEEDED", ""},
+		{"cy", "ADA", "E_NAME_NEEDED", "ADA2"},
+		{"cy", "system", "E_NAME_NEEDED", "system2"},
+		{"cy", "c y", "E_NAME_NEEDED", "cy"},
+		{"cy", "cyrus", "", "cyrus"},
+		{"cy", "", "", "cyrus"},
+	} {
+		call := signInCall(10+byte(i), chat.ByProvider)
+		call.Command = chat.SignIn{Name: row.wish, Token: chat.Token(call.Token), Takeover: true}
+		a.provider.answer.Claims.Username = row.username
+		if r := a.call(call); r.Code != row.code || r.Result.Label != row.label {
+			t.Errorf("%+v: got %q, %q", row, r.Code, r.Result.Label)
+		}
 	}
 }

@@ -62,6 +62,16 @@ func New(issuer, account string) Enrolment {
 	return Enrolment{Seed: seed, URI: uri, Recovery: NewRecovery()}
 }
 
+// Label names an account for New, with the address of its page or server. Some apps replace an entry that has the
+// same names, so without the address a trial cluster could replace the real one's.
+func Label(account, address string) string {
+	host := strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(address, "https://"), "http://"), "/")
+	if host == "" {
+		return account
+	}
+	return account + "@" + host
+}
+
 // NewRecovery draws recovery codes.
 func NewRecovery() (codes []string) {
 	for range chat.RecoveryCodes {

@@ -150,11 +150,14 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 		params, prompt = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2))), []string{"login"}
 	}
 	switch {
-	case c.vendor == google: // it gives a refresh token only with a consent
-		params, prompt = append(params, oauth2.AccessTypeOffline), []string{"consent"}
+	case c.vendor == google: // it gives a refresh token only with a consent, and may take any account unasked
+		params, prompt = append(params, oauth2.AccessTypeOffline), []string{"consent", "select_account"}
 	case c.vendor == entra: // "consent" locks people out where only administrators may consent
 	case slices.Contains(config.Scopes, oidc.ScopeOfflineAccess): // OpenID Connect Core, section 11
 		prompt = append(prompt, "consent")
+	}
+	if domain := c.hostedDomain(); domain != "" && !fresh { // "Use another account" is to offer all
+		params = append(params, oauth2.SetAuthURLParam("hd", domain))
 	}
 	if prompt != nil {
 		params = append(params, oauth2.SetAuthURLParam("prompt", strings.Join(prompt, " ")))

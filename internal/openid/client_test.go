@@ -170,7 +170,7 @@ func TestQuirksOfTheAddress(t *testing.T) {
 		{"", nil, false, "openid email profile offline_access|consent|"},
 		{"", nil, true, "openid email profile offline_access|login consent|300"},
 		{"", []string{"openid", "groups"}, false, "openid email profile groups||"},
-		{googleIssuer, nil, true, "openid email profile|consent|offline"},
+		{googleIssuer, nil, true, "openid email profile|consent select_account|offline"},
 		{entraIssuer, nil, false, "openid email profile offline_access||"},
 		{entraIssuer, nil, true, "openid email profile offline_access|login|300"},
 	} {

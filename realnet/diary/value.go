@@ -56,6 +56,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Attached]():          {6, 6, 6, 6},
 	reflect.TypeFor[replica.Closing]():           {5, 5, 5, 5},
 	reflect.TypeFor[replica.PreviewErasure]():    {4, 4, 4, 4, 4},
+	reflect.TypeFor[replica.ProofChecked]():      {3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.Preview]():              {8, 8, 8, 8, 8},
 	reflect.TypeFor[chat.Event]():                {7, 7},
 	reflect.TypeFor[chat.Message]():              {9, 9, 11, 11},

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -13,6 +14,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/web/internal/httpbase"
@@ -134,7 +136,23 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 			h.logOut(r, h.deviceOf(r))
 		}
 	}
+	if reply.GetCode() == string(chat.CodeNeeded) {
+		answer["onlyPasskeysAt"] = h.onlyPasskeysAt(r, cmp.Or(call.GetLogin().GetName(), call.GetUseReset().GetName()))
+	}
 	writeJSON(w, statusOf(reply), answer)
+}
+
+// onlyPasskeysAt gives the hosts of an account's passkeys, or nil if it has an authenticator app.
+func (h *handler) onlyPasskeysAt(r *http.Request, name string) (hosts []string) {
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
+	defer cancel()
+	for _, f := range h.gateway.FactorsOf(ctx, name) {
+		if !f.Passkey {
+			return nil
+		}
+		hosts = append(hosts, f.Host)
+	}
+	return hosts
 }
 
 // logOut ends the device whose cookie a link or a return from the provider replaces. It may be another account's, whose open tabs would

@@ -48,6 +48,11 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{"address": address})
 }
 
+// signOutAddress tells a page where its person can sign out at the provider. The address may be empty.
+func (h *handler) signOutAddress(w http.ResponseWriter, r *http.Request) {
+	writeJSON(w, http.StatusOK, object{"address": h.gateway.SignOutAddress(r.Context())})
+}
+
 // passkeyChallenge binds a challenge to the asking page. Its host is the relying party's ID. Under a domain that is the shared name,
 // because a server's own name serves no page.
 func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
@@ -75,7 +80,8 @@ func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("want JSON with the name of an account")))
 		return
 	}
-	enrolment := onetime.New(h.gateway.Hello().GetPolicy().GetTeamName(), asked.Name)
+	label := onetime.Label(asked.Name, r.Header.Get("Origin"))
+	enrolment := onetime.New(h.gateway.Hello().GetPolicy().GetTeamName(), label)
 	select {
 	case h.drawing <- struct{}{}:
 	case <-r.Context().Done():

@@ -47,8 +47,9 @@ func TestSecondFactorThroughAFollower(t *testing.T) {
 	c := start(t, Config{}, realnettest.Options{Size: 3}).Upgraded()
 	follower := (c.Leader() + 1) % 3
 	ada, other := visit(t, c, follower), visit(t, c, follower)
-	var drawn struct{ Seed string }
+	var drawn struct{ Seed, URI string }
 	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", "/api/authenticator", `{"name":"ada"}`)), &drawn))
+	contains(t, drawn.URI, "/Parley:ada%40127.0.0.1%20")
 	app := onetime.Enrolment{Seed: drawn.Seed, Recovery: onetime.NewRecovery()}
 	ada.want(http.StatusOK, "POST", "/api/session",
 		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`, app.Proof(onetime.Code(app.Seed, time.Now()))))

@@ -45,7 +45,7 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 	switch {
 	case c.Browser:
 	case problem.HasCode(refusal, string(chat.CodeNeeded)):
-		q := &CodeQuestion{Text: []string{"This account has a second factor. Type the code from your authenticator app, or a recovery code."}}
+		q := &CodeQuestion{Text: []string{"This account has a second factor. Type a recovery code, or the code of your authenticator app if you have one."}}
 		if q.orBrowser = !c.Reset && s.page(ctx) != ""; q.orBrowser {
 			q.Text = append(q.Text, "With a passkey, press Enter alone and go on in a browser.")
 		}
@@ -64,7 +64,11 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 // NewApp makes the key for a new authenticator app, and returns the question that shows it.
 func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 	policy, _ := s.Policy(ctx) // only for the label
-	e := onetime.New(policy.TeamName, name)
+	address := s.page(ctx)
+	if servers := s.ClientConfig().Servers; address == "" && len(servers) > 0 {
+		address = servers[0]
+	}
+	e := onetime.New(policy.TeamName, onetime.Label(name, address))
 	q := &CodeQuestion{enrolment: &e, Text: []string{"Add this key to an authenticator app, and type its code:", e.Seed}}
 	locale := strings.ToUpper(cmp.Or(s.Getenv("LC_ALL"), s.Getenv("LC_CTYPE"), s.Getenv("LANG")))
 	if dark, err := onetime.QR(e.URI); err == nil && s.CanAsk() && !s.Settings.Plain && strings.Contains(locale, "UTF") {

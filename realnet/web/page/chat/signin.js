@@ -17,6 +17,7 @@ import { dateAndTime } from './text.js';
  * @property {(reply: Received.Reply, call: Sent.Call) => unknown} done
  * @property {(error: Refusal, call: Sent.Call) => unknown} [refused] is called in place of throwing
  * @property {() => Promise<unknown>} [again] gets a new proof, where a refusal has spent the last
+ * @property {(proposal: string) => unknown} [askForName] for a new account that the provider admits
  * @property {boolean} [inDoubt] an attempt got no answer, and may have been applied. openDevice sets it
  */
 
@@ -180,7 +181,8 @@ export async function openDevice(call, flow) {
       flow.back,
     );
   }
-  if (NEEDS_MORE.includes(code) && !call.signIn) return (await signingIn()).showStep(code, call, flow);
+  if (code === 'E_NAME_NEEDED' && flow.askForName) return flow.askForName(reply.result?.label ?? '');
+  if (NEEDS_MORE.includes(code) && !call.signIn) return (await signingIn()).showStep(reply, call, flow);
   if (code === 'E_SHORT_PASSWORD') await refreshPolicy();
   const error = new Refusal(code, reply);
   if (flow.inDoubt && call.signup)

@@ -17,14 +17,17 @@ import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, st
  * @property {string[]} [servers]
  */
 
+/** @typedef {Received.Reply & {device?: string, repeated?: boolean, onlyPasskeysAt?: string[] | null}} SignInReply */
+
 /**
  * @typedef {object} Routes the answers to HTTP requests.
  *   repeated: another server may have carried the request out before
- * @property {{GET: SignIn, POST: Received.Reply & {device?: string, repeated?: boolean}, DELETE: {}}} session
+ * @property {{GET: SignIn, POST: SignInReply, DELETE: {}}} session
  * @property {{GET: import('../parts/admin/cluster.js').Cluster | Received.Reply}} cluster
  * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters
  * @property {{POST: {matches?: [number, number][][]}}} matches
  * @property {{POST: {address: string, code?: string, why?: string}}} provider
+ * @property {{POST: {address?: string}}} signout
  * @property {{POST: {challenge: Base64, code?: string, why?: string}}} challenge
  * @property {{POST: {seed: string, uri: string, qr: boolean[][], code?: string, why?: string}}} authenticator
  */

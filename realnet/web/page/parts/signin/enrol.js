@@ -86,7 +86,7 @@ export function showRecoveryCodes({ show, name, recovery = [] }, done) {
   const text = `Recovery codes of ${name} for ${teamName()}, ${location.origin}\nEach works once, with the password.\n\n${recovery.join('\n')}\n`;
   const link = el('a', {
     href: `data:text/plain;charset=utf-8,${encodeURIComponent(text)}`,
-    download: `parley-recovery-${name}.txt`,
+    download: `parley-recovery-${name}-${location.hostname}.txt`,
   });
   const canDownload = !Reflect.get(navigator, 'standalone'); // on iOS a download would cover an installed page for good
   show(

@@ -32,15 +32,34 @@ import { base64url, randomBytes, showDialog, textButton } from './elements.js';
  */
 
 export const TRIP = 'provider trip'; // in sessionStorage, so only this tab can finish it
+const USED = 'provider used'; // in localStorage, once a company account was signed in here
 
 /**
  * noteUnlinked tells the next sign-in card that this browser's person has an account with a password.
  * @param {'' | 'guest' | 'member'} role
  */
-export const noteUnlinked = (role) => localStorage.setItem('unlinked', role);
+export function noteUnlinked(role) {
+  if (!role || providerKnowsBrowser()) localStorage.setItem(USED, '1');
+  localStorage.setItem('unlinked', role);
+}
+
 export const lastUnlinked = () => localStorage.getItem('unlinked');
 
 export const providerName = () => state.hello.policy.providerName || 'your company';
+
+// The provider's session outlasts ours, however that has ended. The person at the screen may be another one by now.
+export const providerKnowsBrowser = () => Boolean(localStorage.getItem(USED)) || lastUnlinked() === '';
+
+/** withSignOutLink adds a link to an element, if the provider has a page for signing out. @param {HTMLElement} node */
+export function withSignOutLink(node) {
+  /** @param {string} href */
+  const link = (href) => el('a', { href, target: '_blank', rel: 'noreferrer' }, `Sign out at ${providerName()}`);
+  request('POST', '/api/signout').then(
+    ({ address }) => address && node.append(' ', link(address)),
+    () => {},
+  );
+  return node;
+}
 
 /** @param {Purpose & {from?: string}} purpose */
 export async function leaveForProvider(purpose) {
@@ -55,6 +74,8 @@ export async function leaveForProvider(purpose) {
       !theDialog().open && textButton('Back', () => location.reload()),
     );
   }
+  // An approval needs a fresh proof, which would otherwise take a second trip.
+  const fresh = purpose.fresh ?? (providerKnowsBrowser() || from.startsWith('/approve'));
   /** @type {Trip} */
   const trip = {
     ...purpose,
@@ -64,7 +85,6 @@ export async function leaveForProvider(purpose) {
     device: state.device,
   };
   const challenge = base64url(await crypto.subtle.digest('SHA-256', utf8(trip.verifier)));
-  const fresh = trip.fresh ?? from.startsWith('/approve'); // or the approval would need a second trip
   const answer = await request('POST', '/api/provider', { state: trip.state, challenge, fresh });
   if (answer.code) throw new Refusal(answer.code, answer);
   sessionStorage.setItem(TRIP, JSON.stringify(trip));

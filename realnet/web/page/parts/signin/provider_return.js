@@ -1,16 +1,18 @@
 // The provider's answer at /signin. The page checks its state, and passes the code and the verifier to any server.
 
+/** @import { Flow } from '../../chat/signin.js' */
 /** @import { Proof } from './elements.js' */
 /** @import { GiveUp, Trip } from './provider.js' */
 import { button, el, field, inputOf, showError, thisDialog } from '../../lib/dom.js';
-import { on, state, teamName } from '../../lib/state.js';
+import { on, teamName } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
 import { run } from '../../net/sender.js';
 import { directory } from '../../chat/people.js';
 import { openDevice, showCard } from '../../chat/signin.js';
 import { copyButton, showDialog, textButton } from './elements.js';
 import { forgetProof, needFreshProof, noteProof } from './fresh.js';
-import { TRIP, leaveForProvider, noteUnlinked, providerName } from './provider.js';
+import { askForName, howToReachOldAccount } from './name.js';
+import { TRIP, leaveForProvider, noteUnlinked, providerName, withSignOutLink } from './provider.js';
 
 const answer = new URLSearchParams(location.search);
 
@@ -40,10 +42,10 @@ export function takeTrip() {
   return trip;
 }
 
-/** @param {Trip} trip @returns {Proof} */
-function proofOf({ verifier }) {
+/** @param {Trip} trip @param {{confirm?: boolean, kept?: boolean}} [more] see realnet.pageProof @returns {Proof} */
+function proofOf({ verifier }, more) {
   const code = answer.get('code');
-  if (code) return { way: 'WAY_PROVIDER', proof: JSON.stringify({ code, verifier }) };
+  if (code) return { way: 'WAY_PROVIDER', proof: JSON.stringify({ code, verifier, ...more }) };
   const why = answer.get('error_description') ?? answer.get('error') ?? 'no reason was given';
   throw new Error(`The sign-in with ${providerName()} was cancelled or refused: ${why.slice(0, 300)}`);
 }
@@ -88,7 +90,7 @@ export async function giveUpAccount(task) {
  * @param {Received.Reply} reply
  * @param {() => void} enter
  */
-function greet({ invited, from }, { result }, enter) {
+function greet({ invited, from, signIn }, { result }, enter) {
   const name = result?.label ?? '';
   const start = button('Start chatting', enter, '.primary');
   /** @param {string} advice @param {string} address */
@@ -103,15 +105,13 @@ function greet({ invited, from }, { result }, enter) {
     enter();
   };
   noteUnlinked('');
-  if (result?.sent) {
-    const advice = state.hello.policy.providerRequired
-      ? 'Then ask an administrator for a reset link to your old account'
-      : 'Then sign in with your old password';
+  // An older leader does not ask for the name, and somebody may have taken it at the last moment.
+  if (result?.sent && name !== signIn?.name) {
     showCard(
       `Welcome to ${teamName()}`,
       `Your new account is called ${name}. Others mention you as @${name}.`,
       start,
-      button('I have an account already', giveUp(`${advice}, or open your personal invite.`, '/')),
+      button('I have an account already', giveUp(`Then ${howToReachOldAccount()}`, '/')),
       el('small', 'If you were here before, or in this team’s Slack, your conversations are in that account.'),
     );
   } else if (invited && invited.toLowerCase() !== name.toLowerCase()) {
@@ -142,28 +142,56 @@ export const finishSignIn = (trip) =>
       );
       return;
     }
-    const back = () => goOn(trip.from);
-    const again = (fresh = false) => leaveForProvider({ ...trip, fresh, repeated: false });
-    const enter = () => goOn(/^\/(join|reset)/.test(trip.from) ? '/' : trip.from);
-    const attempt = async () =>
-      openDevice(
-        { signIn: trip.signIn ?? {}, ...proofOf(trip) },
-        { back, again, done: (reply) => greet(trip, reply, enter) },
-      );
     showCard('Signing in…', `Parley is checking the answer of ${providerName()}.`);
-    attempt()
-      .catch(repeatOnce({ ...trip, fresh: false }))
-      .catch((error) => {
-        showCard(
-          'You are not signed in',
-          '',
-          button('Try again', again, '.primary'),
-          button('Use another account', () => again(true)),
-          textButton('Back', back),
-        );
-        showError(error);
-      });
+    attemptSignIn(trip, goOn);
   });
+
+/**
+ * @param {Trip} trip
+ * @param {(address: string) => void} goOn
+ * @param {boolean} kept the leader has spent the code, and waits for a name
+ * @returns {Promise<unknown>}
+ */
+function attemptSignIn(trip, goOn, kept = false) {
+  const back = () => goOn(trip.from);
+  const enter = () => goOn(/^\/(join|reset)/.test(trip.from) ? '/' : trip.from);
+  /** @param {string} name @returns {Trip} */
+  const named = (name) => ({ ...trip, signIn: { ...trip.signIn, name }, repeated: false });
+  /** @param {boolean} [fresh] */
+  const beginAgain = (fresh) => leaveForProvider({ ...named(''), fresh });
+  const useAnother = () => beginAgain(true);
+  /** @type {Flow} */
+  const flow = {
+    back,
+    again: () => beginAgain(false), // the provider has just accepted the person
+    done: (reply) => greet(trip, reply, enter),
+    askForName(proposal) {
+      noteUnlinked('');
+      askForName({
+        proposal,
+        refused: trip.signIn?.name,
+        create: (name) => attemptSignIn(named(name), goOn, true),
+        useAnother,
+        leave: () => goOn('/'),
+      });
+    },
+  };
+  const attempt = async () =>
+    openDevice({ signIn: trip.signIn ?? {}, ...proofOf(trip, { confirm: true, kept }) }, flow);
+  return attempt()
+    .catch(repeatOnce({ ...trip, fresh: false }))
+    .catch((error) => {
+      showCard(
+        'You are not signed in',
+        '',
+        button('Try again', () => beginAgain(), '.primary'),
+        button('Use another account', useAnother),
+        withSignOutLink(el('p.hint', `If ${providerName()} lets you choose no other account, sign out there first.`)),
+        textButton('Back', back),
+      );
+      showError(error);
+    });
+}
 
 /**
  * finishProof links the account or confirms its owner, and then calls resume.
@@ -188,11 +216,25 @@ export async function finishProof(trip, resume) {
     .catch(repeatOnce(trip))
     .catch((error) => {
       if (error instanceof Refusal && error.code === 'E_PROOF_NEEDED') forgetProof();
-      const advice =
-        trip.links &&
-        error.code === 'E_OTHER_IDENTITY' &&
-        `If you have chosen “Continue with ${providerName()}” before, that has made a second account. Sign in to it in a private window, delete it under Settings, and try again.`;
-      if (isShown()) showDialog(title, advice, el('div.buttons', button('Try again', again, '.primary')));
-      throw error;
+      const isOldSession = error.code === 'E_PROOF_NEEDED' && !trip.links;
+      if (isShown())
+        showDialog(title, adviceAfter(error.code, trip), el('div.buttons', button('Try again', again, '.primary')));
+      throw isOldSession ? new Error(`${providerName()} did not ask who you are, so nothing is confirmed.`) : error;
     });
+}
+
+/** adviceAfter is for refusals that another try alone would meet again. @param {string} code @param {Trip} trip */
+function adviceAfter(code, { links }) {
+  if (links && code === 'E_OTHER_IDENTITY')
+    return `If you have chosen “Continue with ${providerName()}” before, that has made a second account. Sign in to it in a private window, delete it under Settings, and try again.`;
+  const needsOtherSession = links ? code === 'E_NOT_ADMITTED' : ['E_PROOF_NEEDED', 'E_OTHER_IDENTITY'].includes(code);
+  return (
+    needsOtherSession &&
+    withSignOutLink(
+      el(
+        'span',
+        `First sign out at ${providerName()}, and then try again. If that does not help, tell an administrator.`,
+      ),
+    )
+  );
 }

@@ -35,6 +35,7 @@ addRefusals({
   E_LINK_NEEDED: () =>
     `This team signs in with ${providerName()}, and your account is not linked yet. ` +
     'Link it under Settings on a device where you are signed in, or ask an administrator for a reset link.',
+  E_NAME_NEEDED: 'Choose a name for your new account.',
   E_NO_PROVIDER: 'Company sign-in is turned off.',
   E_NO_SUCH_FACTOR: 'That was removed already.',
   E_NOT_ADMITTED: (reply) =>

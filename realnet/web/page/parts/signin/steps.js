@@ -1,6 +1,7 @@
 // The cards around the form for a password: the choice of a way before it, and the second factor after it.
 
 /** @import { Child } from '../../lib/dom.js' */
+/** @import { SignInReply } from '../../net/servers.js' */
 /** @import { Flow } from '../../chat/signin.js' */
 /** @import { Enrolment } from './enrol.js' */
 /** @import { Purpose } from './provider.js' */
@@ -11,7 +12,7 @@ import { deviceLabel, openDevice, refreshPolicy, showCard } from '../../chat/sig
 import { codeField, codeProof, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, showRecoveryCodes } from './enrol.js';
 import { mayHavePasskey, passkeyProof, whyNoPasskeys } from './passkey.js';
-import { lastUnlinked, leaveForProvider, providerName } from './provider.js';
+import { lastUnlinked, leaveForProvider, providerKnowsBrowser, providerName, withSignOutLink } from './provider.js';
 
 /**
  * showChoice is the first card of a team with company sign-in.
@@ -42,6 +43,10 @@ export function showChoice(title, text, purpose, usePassword, ...more) {
             : button('Use a password', usePassword),
         ],
     more,
+    providerKnowsBrowser() &&
+      withSignOutLink(
+        el('p.hint', `This browser may still be signed in at ${providerName()}. If others use it, sign out there too.`),
+      ),
     last !== 'guest' && renderAdvice(),
   );
 }
@@ -71,23 +76,39 @@ export async function signInWithPasskey({ back, done }) {
   });
 }
 
-/** @param {Sent.Call} call @param {Flow} flow */
-function askForCode(call, flow) {
+/**
+ * @param {Sent.Call} call
+ * @param {Flow} flow
+ * @param {string[]} hosts of the account's passkeys, if it has no app
+ */
+function askForCode(call, flow, hosts) {
   const { contact } = state.hello.policy;
+  const hasApp = hosts.length === 0;
+  const obstacle =
+    !hasApp && (hosts.includes(location.hostname) ? whyNoPasskeys() : `Your passkey works only at ${hosts.at(-1)}.`);
+  const passkeyFirst = !hasApp && !obstacle;
+  const byCode = form(
+    codeField(hasApp),
+    'Sign in',
+    ({ code }) => openDevice({ ...call, ...codeProof(code) }, flow),
+    passkeyFirst ? '' : '.primary',
+  );
+  const passkey = button('Sign in with a passkey', () => signInWithPasskey(flow), passkeyFirst ? '.primary' : '');
+  const byPasskey = [
+    passkey,
+    call.useReset && el('small', 'With a passkey, you set the new password afterwards, under Settings.'),
+  ];
   showCard(
-    'Enter your code',
-    'This account needs more than its password.',
-    form(codeField(), 'Sign in', ({ code }) => openDevice({ ...call, ...codeProof(code) }, flow)),
-    mayHavePasskey() && [
-      button('Sign in with a passkey', () => signInWithPasskey(flow)),
-      call.useReset && el('small', 'With a passkey, you set the new password afterwards, under Settings.'),
-    ],
+    passkeyFirst ? 'Use your passkey' : 'Enter your code',
+    ['This account needs more than its password. ', obstacle],
+    passkeyFirst ? [byPasskey, byCode] : [byCode, hasApp && mayHavePasskey() && byPasskey],
     el(
       'small',
       `Lost your phone and your recovery codes? ${contact ? `Contact: ${isolated(contact)}` : 'Ask an administrator.'}`,
     ),
     textButton('Back', flow.back),
   );
+  if (passkeyFirst) passkey.focus();
 }
 
 /**
@@ -131,13 +152,13 @@ function askToEnrol(call, flow) {
 
 /**
  * showStep goes on after a password that was not enough.
- * @param {string} code
+ * @param {SignInReply} reply
  * @param {Sent.Call} call
  * @param {Flow} flow
  */
-export async function showStep(code, call, flow) {
+export async function showStep({ code, onlyPasskeysAt }, call, flow) {
   await refreshPolicy();
-  if (code === 'E_CODE_NEEDED') return askForCode(call, flow);
+  if (code === 'E_CODE_NEEDED') return askForCode(call, flow, onlyPasskeysAt ?? []);
   if (code === 'E_FACTOR_NEEDED') return askToEnrol(call, flow);
   if (code === 'E_COMPANY_SIGN_IN') await flow.back();
   showError(new Refusal(code));
