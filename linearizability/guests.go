@@ -63,7 +63,8 @@ func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool)
 	return sees || answered && sp.mayBeWarned(s, me) && sp.mayBeWarned(s, other)
 }
 
-// mayBeWarned says whether an account may be in the warningRoom. An administrator who is made a guest stays there until the next warning.
+// mayBeWarned says whether an account may be in the warningRoom. Below feature level 9, an administrator who is made a
+// guest stays there until the next warning, and a history names no level.
 // No other guest gets there, because the specification allows no invite to that room.
 func (sp *spec) mayBeWarned(s *state, acct int32) bool {
 	makesGuest := func(o *operation) bool { return o.isKind(AdminMakeGuest) && o.key == sp.signups[acct].operation.key }

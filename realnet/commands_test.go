@@ -312,6 +312,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.Refreshed:
 			c.Claims.OldSession = false
 			older = append(older, c)
+		case chat.Offboard:
+			c.Refuse = ""
+			older = append(older, c)
 		case chat.CleanRooms:
 			c.Spam = false
 			older = append(older, c)

@@ -115,7 +115,12 @@ func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, 
 // ReadBelongings asks the server that runs in dir what an account would leave behind. It fails with a *RefusedError if no account has
 // had the name.
 func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, error) {
-	answer, err := askPage(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name})
+	return ReadHandover(ctx, dir, name, "")
+}
+
+// ReadHandover is ReadBelongings that also says in which of the public rooms the account to is.
+func ReadHandover(ctx context.Context, dir, name, to string) (*chat.Belongings, error) {
+	answer, err := askPage(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name, To: to})
 	if err != nil {
 		return nil, err
 	}
@@ -128,8 +133,11 @@ func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, er
 
 // Belongings implements the wire's Admin.
 func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.Reply, error) {
-	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
+	return readChat(ctx, a.server, func(s *chat.State) *wire.Reply {
 		b, code := a.server.machine.Belongings(w.GetName())
+		if code == chat.OK {
+			s.CheckHandover(b, 0, w.GetTo())
+		}
 		return wire.EncodeReply(&replica.Reply{Code: string(code), Belongings: b}, "")
 	})
 }

@@ -48,7 +48,8 @@ func (x execution) by() UID {
 	return x.caller().uid
 }
 
-// SetRole makes an account an administrator, a guest, or with neither a member. It stays in its rooms.
+// SetRole makes an account an administrator, a guest, or with neither a member. It stays in its rooms, but see
+// dismissFromWarningRooms.
 type SetRole struct {
 	Name  string
 	Admin bool
@@ -75,6 +76,9 @@ func (c SetRole) apply(s *State, x execution) {
 	if a := s.target(x.by(), c.Name, x.out); a != nil {
 		wasAdmin := a.admin
 		s.setAdmin(a, c.Admin)
+		if !c.Admin {
+			s.dismissFromWarningRooms(x)
+		}
 		wasGuest := a.isGuest()
 		s.setGuest(a, c.Guest)
 		if wasGuest {
@@ -254,6 +258,9 @@ func (s *State) setSuspended(a *account, suspended bool) {
 	}
 	s.grants.removeAll(s, a)
 	s.dropToken(a.uid)
+	if !suspended {
+		s.refused.removeAll(s, a)
+	}
 	a.suspended = suspended
 	s.change(flagRow(suspendedPrefix, a.uid, suspended))
 	s.endInvitesOf(a)
@@ -285,6 +292,8 @@ type Account struct {
 	App         bool   `json:"app,omitempty"` // it has an authenticator app
 	Passkeys    int    `json:"passkeys,omitempty"`
 	PasskeyHost string `json:"passkey_host,omitempty"` // the name at which the newest one works
+
+	OutsideRules bool `json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -302,6 +311,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		a.factors().describe(&shown)
 		link, linked := s.linkOf(a)
 		shown.Linked, shown.Removed = linked, link.removed
+		shown.OutsideRules = linked && !link.matched && !s.provider.passes(Claims{})
 		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {
 			if !s.fenced(d) {

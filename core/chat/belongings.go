@@ -3,7 +3,7 @@ package chat
 import "slices"
 
 // Belongings is what others would miss, or what would stay open, if an account went. It has nothing that anybody wrote, and does not
-// say who is in a private room.
+// tell an outsider who is in a private room.
 type Belongings struct {
 	UID       UID
 	Name      string
@@ -23,6 +23,9 @@ type Belongings struct {
 	ResetLinks int // that it has made, and that are open
 	Groups     int // open ones, which its deletion closes
 	Reports    int // open ones, by it or about it, which its erasure closes
+
+	// The names of those Rooms of which the account that is to take over is a member, and is none: see CheckHandover.
+	WithTo, WithoutTo []string
 }
 
 // maxBelongings bounds each list of Belongings.
@@ -65,6 +68,24 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 		}
 	}
 	return b, OK
+}
+
+// CheckHandover fills in WithTo and WithoutTo. A private room is in neither, unless the asker is a member or asks
+// about itself.
+func (s *State) CheckHandover(b *Belongings, asker UID, to string) {
+	by, next := s.byUID(asker), s.recipient(to)
+	if next == nil || by != nil && !by.admin {
+		return
+	}
+	for _, shown := range b.Rooms {
+		switch r := s.roomByID(shown.ID); {
+		case r.private && by != next && (by == nil || r.member(by) == nil):
+		case r.member(next) != nil:
+			b.WithTo = append(b.WithTo, r.name)
+		default:
+			b.WithoutTo = append(b.WithoutTo, r.name)
+		}
+	}
 }
 
 func appendBelonging[T any](b *Belongings, list []T, item T) []T {

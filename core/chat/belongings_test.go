@@ -215,7 +215,8 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	}
 	delete(byName, "provider_link") // an account with a password has neither: see TestDeletionForgetsTheIdentity
 	delete(byName, "claim_address")
-	delete(byName, "second_factor") // see TestFateOfFactors
+	delete(byName, "refused_address") // see TestOffboardingRefusesAddresses
+	delete(byName, "second_factor")   // see TestFateOfFactors
 	delete(byName, "passkey")
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool { return c.Name == "account" || c.Name == "maker" || c.Name == "owner" })

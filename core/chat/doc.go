@@ -41,6 +41,7 @@
 // that opens a device asks way.go.
 //
 //	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go provider_removal.go import_address.go
+//	provider_move.go provider_leavers.go
 //	factor.go factor_proof.go factor_rows.go
 //
 // Administration: roles, invites, departures, the record of actions, and warnings. It may use accounts, rooms, programs and reports.

@@ -18,6 +18,8 @@ type Preview struct {
 
 	ByDate   bool   // of a retention: imported messages age by their dates. If not, …
 	Imported uint64 // … so many stay that are too old by their dates
+
+	Pins uint64 // of a retention, if they were asked for: so many of the Messages are pinned
 }
 
 // PreviewRoom is for a DeleteRoom.

@@ -60,7 +60,13 @@ func (c Raise) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Level
 
 func (Raise) decode(r *reader) Command { return Raise{Level: r.level()} }
 
-func (c Raise) apply(s *State, x execution) { s.raise(x.at, c.Level) }
+func (c Raise) apply(s *State, x execution) {
+	before := s.level
+	s.raise(x.at, c.Level)
+	if before < Continuity { // for those who were demoted until now
+		s.dismissFromWarningRooms(x)
+	}
+}
 
 // Level is the one in force.
 func (s *State) Level() uint8 { return max(s.level, FirstLevel) }

@@ -1,5 +1,7 @@
 package chat
 
+import "strings"
+
 // Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from it. So its
 // devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that it got are revoked.
 //
@@ -15,6 +17,11 @@ type Offboard struct {
 	EndHooks     bool // the hooks are revoked instead
 	KeepTokens   bool // the bots keep their tokens
 	ArchiveRooms bool // the rooms that get no owner are archived. Otherwise administrators manage them
+
+	// Refuse has the person's addresses at the provider, with commas between them. No identity with one of them is
+	// linked until the account is resumed or deleted. A list replaces the earlier one, and none keeps it. A bad list,
+	// or one for a deleted account, is refused with BadText. It needs level Continuity.
+	Refuse string
 }
 
 // BadHandover means that the account which was to take over from somebody who leaves does not exist, or is a guest, a bot, suspended,
@@ -22,17 +29,31 @@ type Offboard struct {
 // Rejected: name a member or an administrator who stays.
 const BadHandover Code = "E_BAD_HANDOVER"
 
-func (Offboard) info() Info {
-	return Info{Kind: 140, Name: "offboard", Level: Upkeep, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+func (c Offboard) info() Info {
+	level := Upkeep
+	if c.Refuse != "" {
+		level = Continuity
+	}
+	return Info{Kind: 140, Name: "offboard", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
 }
 
 func (c Offboard) appendTo(b []byte) []byte {
 	b = appendText(appendNumber(appendText(b, c.Name), uint64(c.UID)), c.To)
-	return appendFlag(appendFlag(appendFlag(b, c.EndHooks), c.KeepTokens), c.ArchiveRooms)
+	b = appendFlag(appendFlag(appendFlag(b, c.EndHooks), c.KeepTokens), c.ArchiveRooms)
+	if c.Refuse == "" {
+		return b
+	}
+	return appendText(appendLater(b, 1), c.Refuse)
 }
 
 func (Offboard) decode(r *reader) Command {
-	return Offboard{Name: r.text(), UID: UID(r.number()), To: r.text(), EndHooks: r.flag(), KeepTokens: r.flag(), ArchiveRooms: r.flag()}
+	c := Offboard{Name: r.text(), UID: UID(r.number()), To: r.text(), EndHooks: r.flag(), KeepTokens: r.flag(), ArchiveRooms: r.flag()}
+	if r.later(1) != 0 {
+		if c.Refuse = r.text(); c.Refuse == "" {
+			r.fail(errCanonical)
+		}
+	}
+	return c
 }
 
 func (c Offboard) apply(s *State, x execution) {
@@ -41,6 +62,9 @@ func (c Offboard) apply(s *State, x execution) {
 		return
 	}
 	x.out.Result.UID = a.uid
+	if c.Refuse != "" {
+		s.refused.put(s, refusedAddresses{a.uid, strings.Clone(fold(c.Refuse))})
+	}
 	if a.ended == 0 {
 		s.setAdmin(a, false)
 		Suspend{a.name}.apply(s, x)
@@ -64,6 +88,7 @@ func (c Offboard) apply(s *State, x execution) {
 			s.replaceToken(x, p, InviteHash{})
 		}
 	}
+	s.dismissFromWarningRooms(x)
 }
 
 func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
@@ -74,6 +99,8 @@ func (s *State) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 		return Yourself
 	case c.To != "" && (to == nil || to == a || to.suspended || to.program || to.isGuest()):
 		return BadHandover
+	case c.CheckAddresses() != nil, c.Refuse != "" && a.ended != 0:
+		return BadText
 	}
 	return OK
 }
@@ -96,6 +123,9 @@ func (c Offboard) audit(*Outcome) string {
 	}
 	if c.ArchiveRooms {
 		text += ", archiving the rooms without an owner"
+	}
+	if c.Refuse != "" { // no erasure reaches the record, so it does not name them
+		text += ", refusing their addresses at company sign-in"
 	}
 	return text
 }

@@ -59,6 +59,7 @@ const (
 	// NotAdmitted means that the provider knows the person, who has no invite and is in no allowed domain or group. `Result.Label` is
 	// `unverified` if the address is not verified, and `groups-omitted` if the provider has left the groups out. It is `suspended-name`
 	// if a rule admits the person, but a suspended account that is not linked has their name.
+	// It is `refused-address` if their address was given when somebody was offboarded.
 	// Rejected: choose another account at the provider, or ask an administrator for an invite.
 	NotAdmitted Code = "E_NOT_ADMITTED"
 )
@@ -173,8 +174,11 @@ func (c SetProvider) appendTo(b []byte) []byte { return c.Provider.appendTo(b) }
 
 func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} }
 
-func (c SetProvider) apply(s *State, x execution) {
-	was, next := s.provider, c.Provider
+func (c SetProvider) apply(s *State, x execution) { s.setProvider(x, c.Provider, false) }
+
+// setProvider makes company sign-in optional with another issuer, unless the links move: nobody could sign in.
+func (s *State) setProvider(x execution, next Provider, linksMove bool) {
+	was := s.provider
 	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
 	next.Version = was.Version
 	if sameClient { // or a drill that changes a rule would begin to spend the live cluster's tokens
@@ -198,7 +202,7 @@ func (c SetProvider) apply(s *State, x execution) {
 			}
 		}
 	}
-	if next.Issuer != was.Issuer && s.settings.RequireProvider {
+	if next.Issuer != was.Issuer && s.settings.RequireProvider && !linksMove {
 		s.set(x.at, Set{requireProviderName, "optional"}, x.out)
 	}
 	next.Version = x.at.Index

@@ -104,6 +104,8 @@ func (LinkProvider) apply(s *State, x execution) {
 		Prove{}.apply(s, x)
 	case s.linkedTo(p.Claims.Subject) != nil:
 		x.out.Result.Code = OtherIdentity
+	case s.leaverWithAddress(p.Claims) != nil:
+		x.out.Result = Result{Code: NotAdmitted, Label: refusedAddress}
 	case !s.provider.passes(p.Claims):
 		x.out.Result = s.provider.notAdmitted(p.Claims)
 	default:

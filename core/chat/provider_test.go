@@ -92,7 +92,7 @@ func TestAdmissionByProvider(t *testing.T) {
 		"no subject":                   {Claims{Domain: "example.org"}, none, BadProof, ""},
 		"invite":                       {outsider, invite, OK, "Xavier"},
 		"wrong invite":                 {employee("ada"), InviteHash{9}, NoSuchInvite, ""},
-		"personal invite":              {outsider, personal, OK, "ivy"},
+		"personal invite":              {employee("someone"), personal, OK, "ivy"},
 		"imported address":             {employee("IVY"), none, OK, "ivy"},
 		"imported, but unverified":     {Claims{Subject: "x", Groups: []string{"chat"}, Username: "ivy@example.org"}, none, OK, "ivy2"},
 		"imported, but not admitted":   {Claims{Subject: "x", Address: "ivy@example.org", Domain: "gmail.com"}, none, NotAdmitted, ""},

@@ -42,6 +42,7 @@ func (c SignIn) apply(s *State, x execution) {
 	a := who.account
 	if who.links {
 		a = s.admit(x, c, who)
+		s.announceAdmission(x, a, who)
 	}
 	s.enter(x, a, c.Label)
 	x.out.Result.Label, x.out.Result.Sent = a.name, who.account == nil
@@ -97,6 +98,12 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 			return admission{}, p.notAdmitted(c)
 		}
 		return admission{account: a}, Result{}
+	}
+	if s.leaverWithAddress(c) != nil {
+		return admission{}, Result{Code: NotAdmitted, Label: refusedAddress}
+	}
+	if s.level >= Continuity && s.ResetEvadesRules(c, code, now) {
+		return admission{}, p.notAdmitted(c)
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
 		a := s.byUID(s.resets[i].account) // the link is worth a password, and no more
@@ -198,7 +205,7 @@ func nameIn(text string) string {
 type Verdict struct {
 	Code    Code
 	Why     string // the Label of the refusal
-	Account string // with NotAdmitted: the suspended account whose name the person has, if that is the cause
+	Account string // with NotAdmitted: the suspended account whose name or address the person has, if that is the cause
 	Linked  bool   // the account is linked already
 	New     bool   // it would be made
 }
@@ -207,6 +214,8 @@ type Verdict struct {
 func (s *State) Verdict(c Claims) Verdict {
 	c = s.provider.Trim(c)
 	switch who, refusal := s.identify(SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: s.provider.Version, Claims: c}}, 0); {
+	case refusal.Label == refusedAddress:
+		return Verdict{Code: refusal.Code, Why: refusal.Label, Account: s.leaverWithAddress(c).name}
 	case refusal.Label == suspendedName:
 		return Verdict{Code: refusal.Code, Why: refusal.Label, Account: s.suspendedNamesake(c).name}
 	case refusal.Code != OK:

@@ -60,6 +60,7 @@ type State struct {
 	provider  Provider
 	links     rowSet[providerLink]
 	addresses rowSet[claimAddress]
+	refused   rowSet[refusedAddresses]
 	grants    rowSet[signInGrant]
 	signIns   rowSet[deviceSignIn]
 

@@ -31,6 +31,7 @@ var tables = []*table{
 	providerState, providerLinkState, claimAddressState, signInGrantState, deviceSignInState,
 	factorState, passkeyState,
 	sharedAlertState,
+	refusedAddressState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -130,7 +130,7 @@ func (s *State) repeatWarnings(x execution, a *account) {
 func (a *account) isWarned() bool { return a.admin && !a.suspended }
 
 // tellAdministrators writes into the WarningRoom, and reports whether anybody is there to read it. It first makes the administrators
-// its only members, so no other rule needs to know of the room: whoever was demoted or invited meanwhile is out before the text comes.
+// its only members: whoever was invited meanwhile, or demoted below level Continuity, is out before the text comes.
 func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).isWarned) {
 		return false
@@ -156,6 +156,25 @@ func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
 	}
 	s.post(at, r, &account{}, Message{Body: text}, out) // no account has the uid 0: it is shown as "system"
 	return true
+}
+
+// dismissFromWarningRooms leaves only administrators in the WarningRoom and its archived forerunners, from level
+// Continuity on. All others go, because somebody who loses the role may have invited a second account or a bot.
+func (s *State) dismissFromWarningRooms(x execution) {
+	if s.level < Continuity {
+		return
+	}
+	for _, r := range s.rooms.all {
+		if r.key != WarningRoom {
+			continue
+		}
+		for _, m := range slices.Clone(r.members) {
+			if !m.account.admin {
+				s.tellLeft(x.at, m, true, x.out)
+				s.leave(x.at, m, x.out)
+			}
+		}
+	}
 }
 
 var warningTable = &row.Table{

@@ -7,7 +7,10 @@ import (
 )
 
 // ListBelongings asks what an account would leave behind: see chat.State.Belongings. It changes nothing, so it is answered at every level.
-type ListBelongings struct{ Name string }
+type ListBelongings struct {
+	Name string
+	To   string // who is to take over: see chat.State.CheckHandover. It may be empty
+}
 
 func (ListBelongings) level() uint8                         { return chat.FirstLevel }
 func (ListBelongings) price(*Machine) (messages, bytes int) { return 0, 2 * maxListing * perLine }
@@ -19,6 +22,7 @@ func (q ListBelongings) answer(m *Machine, a asking) {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
+	m.chat.CheckHandover(b, a.uid, q.To)
 	m.answerList(a, Reply{Belongings: b})
 }
 

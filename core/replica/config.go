@@ -54,6 +54,10 @@ type Config struct {
 	TakeBursts bool // no command waits for the pause after a broadcast. Input logs before format 7 are replayed without
 
 	UseReserve bool // the only voter can erase on a full disk: see space_reserve.go. Input logs before format 7 are replayed without
+
+	// CheckResetLinks has the leader refuse below level Continuity what Apply refuses from then on: see
+	// chat.State.ResetEvadesRules. Input logs before format 7 are replayed without.
+	CheckResetLinks bool
 }
 
 func (c Config) withDefaults() Config {

@@ -2,10 +2,12 @@ package replica
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/row"
 	"parley/core/session"
 )
 
@@ -44,6 +46,7 @@ type PreviewErasure struct {
 	Seconds int64  // PreviewRetention: as in chat.SetRetention
 	Deleted bool   // PreviewAccount: see chat.State.PreviewAccount
 	DateMs  int64  // PreviewRetention: the present Unix time, for chat.Preview.Imported; 0: those are not counted
+	Pins    bool   // PreviewRetention: also count the pinned messages
 }
 
 // PreviewKind names the command of a PreviewErasure.
@@ -104,6 +107,9 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	}
 	f := a.fetch
 	f.call, f.reply = new(*a.call), &Reply{Preview: &p}
+	if q.Pins {
+		f.pins = &pinCount{}
+	}
 	surveyFor(m, f, survey{left: aging}, a.out)
 }
 
@@ -112,7 +118,7 @@ func previewFetched(m *Machine, f fetch, v view, out *Output) {
 	surveyFor(m, f, f.survey.after(m, v), out)
 }
 
-// surveyFor goes on with the survey of a preview, and answers at its end.
+// surveyFor goes on with the survey of a preview, and then with its pins.
 func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.next(m.chat); len(ranges) > 0 {
 		f.step, f.survey = readsAges, &v
@@ -120,8 +126,69 @@ func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 		m.fetch(f, ranges, out)
 		return
 	}
+	f.survey = &v
+	var pins pinCount
+	if f.pins != nil {
+		pins.left = v.pinRanges(f.reply.Preview.ByDate)
+	}
+	countPins(m, f, pins, out)
+}
+
+// pinCount is the search for pins among the messages that a survey has found. Its lists are never changed in place.
+type pinCount struct {
+	left  []row.Range
+	found []pinned
+}
+
+type pinned struct {
+	conversation chat.ConversationID
+	seq          uint64
+}
+
+// pinRanges has one range for each conversation that would lose messages.
+func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
+	going := slices.Clone(v.found)
+	if byDate {
+		going = append(going, v.dated...)
+	}
+	slices.SortFunc(going, func(a, b chat.Expiry) int {
+		return cmp.Or(cmp.Compare(a.Conversation, b.Conversation), cmp.Compare(b.Through, a.Through))
+	})
+	for _, e := range slices.CompactFunc(going, func(a, b chat.Expiry) bool { return a.Conversation == b.Conversation }) {
+		r := chat.PinList(chat.Summary{ID: e.Conversation, First: 1})
+		r.To = int64(e.Through)
+		ranges = append(ranges, r)
+	}
+	return ranges
+}
+
+// pinsFetched takes the rows that countPins has asked for.
+func pinsFetched(m *Machine, f fetch, v view, out *Output) {
+	pins := pinCount{f.pins.left, slices.Clip(f.pins.found)}
+	for i, asked := range v.ranges {
+		for _, r := range v.currentOf(i) {
+			seq, _ := chat.Listed(r)
+			pins.found = append(pins.found, pinned{chat.ConversationID(asked.Eq), seq})
+		}
+	}
+	countPins(m, f, pins, out)
+}
+
+// countPins reads the pins that are left, and then answers the preview.
+func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
+	if n := min(len(pins.left), maxProbes); n > 0 {
+		f.step, f.pins = readsPins, &pinCount{pins.left[n:], pins.found}
+		m.charge(&m.turns.people[f.place], reading, time.Duration(n)*costOfMessage)
+		m.fetch(f, pins.left[:n:n], out)
+		return
+	}
 	p := *f.reply.Preview
-	m.chat.CountWithImports(&p, v.found, v.dated)
+	for _, pin := range pins.found {
+		if pin.seq > m.chat.ErasedThrough(pin.conversation) { // the rows of erased ones wait for the sweep
+			p.Pins++
+		}
+	}
+	m.chat.CountWithImports(&p, f.survey.found, f.survey.dated)
 	m.done(&f)
 	m.answerNow(asking{call: f.call, out: out}, Reply{Preview: &p})
 }

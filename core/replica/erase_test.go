@@ -402,3 +402,21 @@ func TestSweepReadsOnToALateEdit(t *testing.T) {
 	a.apply(cat, chat.SetRetention{Cluster: true, Seconds: 60})
 	a.wantRows(map[string]int{"ancient": 0, "\nedit": 0, "\nmessage ": later, "\nreference ": later, "\nmention ": later})
 }
+
+// The preview of a retention counts the pins among the messages that would go, and no others.
+func TestRetentionPreviewCountsPins(t *testing.T) {
+	a, ada, _, cat := withAdmin(t)
+	pin := func(to string) {
+		a.apply(ada, chat.Pin{In: chat.Where{Name: to}, Seq: a.apply(ada, chat.Send{To: to, Body: "keep"}).Seq})
+	}
+	pin("bob")
+	pin(chat.General)
+	a.wait(100 * time.Second)
+	pin("bob")
+	for name, want := range map[string]uint64{"": 2, chat.General: 1} {
+		q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name, Seconds: 60, Pins: true}
+		if got := a.ask(cat, q).Preview.Pins; got != want {
+			t.Errorf("%q: %d pins, want %d", name, got, want)
+		}
+	}
+}

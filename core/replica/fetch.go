@@ -49,6 +49,7 @@ type fetch struct {
 	filter    Filter     // a Search's …
 	namesakes []chat.UID // … with these, as in Match
 	survey    *survey    // a PreviewErasure's
+	pins      *pinCount  // the same; nil: it does not ask for them
 
 	place    int // whose turn it was
 	loading  int // messages that this piece counts for
@@ -174,6 +175,8 @@ func (f *fetch) take(m *Machine, v view, out *Output) {
 		m.pieceFound(*f, v.allStored(), out)
 	case f.step == readsAges:
 		previewFetched(m, *f, v, out)
+	case f.step == readsPins:
+		pinsFetched(m, *f, v, out)
 	case f.step == readsList:
 		m.listFetched(*f, v, out)
 	case f.step == readsActions:

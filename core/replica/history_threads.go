@@ -23,6 +23,7 @@ const (
 	readsReports           // the messages of a ListReports
 	readsActions           // of a ListActions
 	readsAges              // for fetch.survey
+	readsPins              // for fetch.pins
 )
 
 func (q History) hasGaps() bool { return q.Root != 0 || q.WithoutReplies }

@@ -127,6 +127,9 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)
+		if m.refusesResetLink(&w, proof) {
+			proof.Refusal, proof.Claims = chat.NotAdmitted, chat.Claims{}
+		}
 	}
 	w.evidence.Proof = &proof
 	switch {
@@ -154,6 +157,12 @@ func (m *Machine) confirmName(w waiting, out *Output) {
 	m.door.traceless(w.origin())
 	m.reply(&w.call, Reply{Class: session.NotApplied, Code: string(NameNeeded), Pos: m.pos(m.applied),
 		Result: chat.Result{Label: proposal}}, out)
+}
+
+// refusesResetLink is the rule of Config.CheckResetLinks.
+func (m *Machine) refusesResetLink(w *waiting, p chat.Proof) bool {
+	return m.cfg.CheckResetLinks && m.chat.Level() < chat.Continuity && p.Refusal == chat.OK &&
+		m.chat.ResetEvadesRules(p.Claims, w.evidence.Invite, m.clusterNow(m.now))
 }
 
 // proved goes on with a command of which nothing is left to check. No limit holds up a rescue.

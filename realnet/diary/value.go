@@ -55,9 +55,9 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Push]():              {8, 8, 11, 11},
 	reflect.TypeFor[replica.Attached]():          {6, 6, 6, 6},
 	reflect.TypeFor[replica.Closing]():           {5, 5, 5, 5},
-	reflect.TypeFor[replica.PreviewErasure]():    {4, 4, 4, 4, 4},
+	reflect.TypeFor[replica.PreviewErasure]():    {4, 4, 4, 4, 4, 5},
 	reflect.TypeFor[replica.ProofChecked]():      {3, 3, 3, 3, 3, 3},
-	reflect.TypeFor[chat.Preview]():              {8, 8, 8, 8, 8},
+	reflect.TypeFor[chat.Preview]():              {8, 8, 8, 8, 8, 10},
 	reflect.TypeFor[chat.Event]():                {7, 7},
 	reflect.TypeFor[chat.Message]():              {9, 9, 11, 11},
 	reflect.TypeFor[chat.Send]():                 {4, 4, 4, 4},
@@ -66,7 +66,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Post]():              {5, 5, 5, 5, 5},
 	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7},
 	reflect.TypeFor[chat.Person]():               {10, 10, 10, 10, 10},
-	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12},
+	reflect.TypeFor[chat.Account]():              {12, 12, 12, 12, 12, 19},
 	reflect.TypeFor[chat.RoomMember]():           {3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.SetRole]():              {2, 2, 2, 2},
 	reflect.TypeFor[chat.CreateInvite]():         {4, 4, 4, 4},
@@ -80,6 +80,9 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.ListConversations](): {3, 3, 3, 3},
 	reflect.TypeFor[replica.Listing]():           {3, 3, 3, 3},
 	reflect.TypeFor[replica.Output]():            {18, 19, 20, 20, 24},
+	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6},
+	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16},
+	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1},
 }
 
 // fields is how many of a type's fields are in a diary.

@@ -575,6 +575,7 @@ func appendErasurePreviewJSON(b []byte, m *wire.ErasurePreview) []byte {
 	b = append(strconv.AppendInt(append(b, `"seconds":`...), m.GetSeconds(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"byDate":`...), m.GetByDate()), ',')
 	b = append(strconv.AppendUint(append(b, `"imported":`...), m.GetImported(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"pins":`...), m.GetPins(), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -653,6 +654,16 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 	b = append(strconv.AppendUint(append(b, `"resetLinks":`...), uint64(m.GetResetLinks()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"groups":`...), uint64(m.GetGroups()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"reports":`...), uint64(m.GetReports()), 10), ',')
+	b = append(b, `"withTo":[`...)
+	for _, v := range m.GetWithTo() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"withoutTo":[`...)
+	for _, v := range m.GetWithoutTo() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 
@@ -755,6 +766,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(strconv.AppendBool(append(b, `"app":`...), m.GetApp()), ',')
 	b = append(strconv.AppendUint(append(b, `"passkeys":`...), uint64(m.GetPasskeys()), 10), ',')
 	b = append(appendText(append(b, `"passkeyHost":`...), m.GetPasskeyHost()), ',')
+	b = append(strconv.AppendBool(append(b, `"outsideRules":`...), m.GetOutsideRules()), ',')
 	return closeJSON(b, '}')
 }
 

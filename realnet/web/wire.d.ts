@@ -573,6 +573,7 @@ declare namespace Sent {
     seconds?: number | `${bigint}`;
     deleted?: boolean;
     dateMs?: number | `${bigint}`;
+    pins?: boolean;
   };
 
   type PreviewKind =
@@ -623,6 +624,7 @@ declare namespace Sent {
     endHooks?: boolean;
     keepTokens?: boolean;
     archiveRooms?: boolean;
+    refuse?: string;
   };
 
   type TakeHook = {
@@ -632,6 +634,7 @@ declare namespace Sent {
 
   type ListBelongings = {
     name?: string;
+    to?: string;
   };
 
   type Attach = {
@@ -1057,6 +1060,7 @@ declare namespace Received {
     app: boolean;
     passkeys: number;
     passkeyHost: string;
+    outsideRules: boolean;
   };
 
   type RoomList = {
@@ -1185,6 +1189,7 @@ declare namespace Received {
     seconds: number;
     byDate: boolean;
     imported: number;
+    pins: number;
   };
 
   type FileCount = {
@@ -1252,6 +1257,8 @@ declare namespace Received {
     resetLinks: number;
     groups: number;
     reports: number;
+    withTo: Array<string>;
+    withoutTo: Array<string>;
   };
 
   type Closing = {

@@ -13,16 +13,17 @@ var departureRows = []*callRow{
 		func(c chat.Offboard) *Call_Offboard {
 			return &Call_Offboard{&Offboard{
 				Name: c.Name, Uid: uint64(c.UID), To: c.To, EndHooks: c.EndHooks, KeepTokens: c.KeepTokens, ArchiveRooms: c.ArchiveRooms,
+				Refuse: c.Refuse,
 			}}
 		},
 		func(w *Call) (chat.Offboard, error) {
 			m := w.GetOffboard()
 			return chat.Offboard{
-				Name: m.GetName(), UID: chat.UID(m.GetUid()), To: m.GetTo(),
+				Name: m.GetName(), UID: chat.UID(m.GetUid()), To: m.GetTo(), Refuse: m.GetRefuse(),
 				EndHooks: m.GetEndHooks(), KeepTokens: m.GetKeepTokens(), ArchiveRooms: m.GetArchiveRooms(),
 			}, nil
 		},
-		func(c chat.Offboard) error { return texts("names", []string{c.Name, c.To}) },
+		func(c chat.Offboard) error { return texts("names", []string{c.Name, c.To, c.Refuse}) },
 	),
 	call(
 		func(c chat.TakeHook) *Call_TakeHook {
@@ -37,12 +38,12 @@ var departureRows = []*callRow{
 	),
 	call(
 		func(q replica.ListBelongings) *Call_ListBelongings {
-			return &Call_ListBelongings{&ListBelongings{Name: q.Name}}
+			return &Call_ListBelongings{&ListBelongings{Name: q.Name, To: q.To}}
 		},
 		func(w *Call) (replica.ListBelongings, error) {
-			return replica.ListBelongings{Name: w.GetListBelongings().GetName()}, nil
+			return replica.ListBelongings{Name: w.GetListBelongings().GetName(), To: w.GetListBelongings().GetTo()}, nil
 		},
-		func(q replica.ListBelongings) error { return text("name", q.Name) },
+		func(q replica.ListBelongings) error { return errors.Join(text("name", q.Name), text("name", q.To)) },
 	).since(chat.Upkeep),
 }
 
@@ -58,6 +59,7 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		Devices: encodeDevices(&replica.DeviceList{Devices: b.Devices}).Devices,
 		Bots:    clone(b.Bots), OtherBots: clone(b.OtherBots), More: b.More,
 		ResetLinks: uint32(b.ResetLinks), Groups: uint32(b.Groups), Reports: uint32(b.Reports),
+		WithTo: clone(b.WithTo), WithoutTo: clone(b.WithoutTo),
 	}
 }
 
@@ -66,10 +68,12 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	hooks, badHooks := decodeHooks(&HookList{Hooks: w.GetHooks()})
 	invites, badInvites := DecodeInvites(&InviteList{Open: w.GetInvites()})
 	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
+	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()))
 	return &chat.Belongings{
 		UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(), Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
 		Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
 		Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
 		ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
-	}, errors.Join(badRooms, badHooks, badInvites, badDevices, texts("bots", w.GetBots()), texts("bots", w.GetOtherBots()))
+		WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()),
+	}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()), texts("bots", w.GetOtherBots()))
 }

@@ -117,14 +117,14 @@ var erasureRows = []*callRow{
 
 // EncodePreviewErasure makes the question of a client or an operator ready to be sent.
 func EncodePreviewErasure(q replica.PreviewErasure) *PreviewErasure {
-	return &PreviewErasure{Kind: PreviewKind(q.Kind), Name: q.Name, Seconds: q.Seconds, Deleted: q.Deleted, DateMs: q.DateMs}
+	return &PreviewErasure{Kind: PreviewKind(q.Kind), Name: q.Name, Seconds: q.Seconds, Deleted: q.Deleted, DateMs: q.DateMs, Pins: q.Pins}
 }
 
 // DecodePreviewErasure reads that question. Check judges it.
 func DecodePreviewErasure(w *PreviewErasure) replica.PreviewErasure {
 	return replica.PreviewErasure{
 		Kind: replica.PreviewKind(enumByte(w.GetKind())), Name: NormalRoomName(w.GetName()), Seconds: w.GetSeconds(), Deleted: w.GetDeleted(),
-		DateMs: w.GetDateMs(),
+		DateMs: w.GetDateMs(), Pins: w.GetPins(),
 	}
 }
 
@@ -156,6 +156,7 @@ func encodePreview(p *chat.Preview) *ErasurePreview {
 	return &ErasurePreview{
 		Room: uint64(p.Room), Uid: uint64(p.UID), Name: p.Name, Deleted: p.Deleted, Messages: p.Messages, Conversations: p.Conversations,
 		Files: &FileCount{Files: p.Files.Files, Bytes: p.Files.Bytes}, Seconds: p.Seconds, ByDate: p.ByDate, Imported: p.Imported,
+		Pins: p.Pins,
 	}
 }
 
@@ -164,7 +165,7 @@ func decodePreview(w *ErasurePreview) (*chat.Preview, error) {
 		Room: chat.ConversationID(w.GetRoom()), UID: chat.UID(w.GetUid()), Name: w.GetName(), Deleted: w.GetDeleted(),
 		Messages: w.GetMessages(), Conversations: w.GetConversations(),
 		Files: chat.FileCount{Files: w.GetFiles().GetFiles(), Bytes: w.GetFiles().GetBytes()}, Seconds: w.GetSeconds(),
-		ByDate: w.GetByDate(), Imported: w.GetImported(),
+		ByDate: w.GetByDate(), Imported: w.GetImported(), Pins: w.GetPins(),
 	}, text("name", w.GetName())
 }
 

@@ -2501,7 +2501,8 @@ type Account struct {
 	Removed       bool                   `protobuf:"varint,161,opt,name=removed,proto3" json:"removed,omitempty"`                           // the provider has ended its sign-in
 	App           bool                   `protobuf:"varint,170,opt,name=app,proto3" json:"app,omitempty"`                                   // it has an authenticator app
 	Passkeys      uint32                 `protobuf:"varint,171,opt,name=passkeys,proto3" json:"passkeys,omitempty"`
-	PasskeyHost   string                 `protobuf:"bytes,172,opt,name=passkey_host,json=passkeyHost,proto3" json:"passkey_host,omitempty"` // the name at which the newest one works
+	PasskeyHost   string                 `protobuf:"bytes,172,opt,name=passkey_host,json=passkeyHost,proto3" json:"passkey_host,omitempty"`     // the name at which the newest one works
+	OutsideRules  bool                   `protobuf:"varint,140,opt,name=outside_rules,json=outsideRules,proto3" json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2667,6 +2668,13 @@ func (x *Account) GetPasskeyHost() string {
 		return x.PasskeyHost
 	}
 	return ""
+}
+
+func (x *Account) GetOutsideRules() bool {
+	if x != nil {
+		return x.OutsideRules
+	}
+	return false
 }
 
 // Missing asks for entries that are damaged, from this one on.
@@ -16778,6 +16786,7 @@ type PreviewErasure struct {
 	Seconds       int64                  `protobuf:"varint,3,opt,name=seconds,proto3" json:"seconds,omitempty"`               // as in SetRetention
 	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`               // the last deleted account of that name which is not erased, even if a living one has the name
 	DateMs        int64                  `protobuf:"varint,130,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"` // for a retention: the present Unix time, for ErasurePreview.imported
+	Pins          bool                   `protobuf:"varint,140,opt,name=pins,proto3" json:"pins,omitempty"`                   // for a retention: also count the pinned messages
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16847,6 +16856,13 @@ func (x *PreviewErasure) GetDateMs() int64 {
 	return 0
 }
 
+func (x *PreviewErasure) GetPins() bool {
+	if x != nil {
+		return x.Pins
+	}
+	return false
+}
+
 type ErasurePreview struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
@@ -16859,6 +16875,7 @@ type ErasurePreview struct {
 	Seconds       int64                  `protobuf:"varint,8,opt,name=seconds,proto3" json:"seconds,omitempty"`               // the retention that the room or the cluster has now
 	ByDate        bool                   `protobuf:"varint,130,opt,name=by_date,json=byDate,proto3" json:"by_date,omitempty"` // imported messages age by their dates. If not, …
 	Imported      uint64                 `protobuf:"varint,131,opt,name=imported,proto3" json:"imported,omitempty"`           // … so many stay that are too old by their dates
+	Pins          uint64                 `protobuf:"varint,140,opt,name=pins,proto3" json:"pins,omitempty"`                   // so many of the messages are pinned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16959,6 +16976,13 @@ func (x *ErasurePreview) GetByDate() bool {
 func (x *ErasurePreview) GetImported() uint64 {
 	if x != nil {
 		return x.Imported
+	}
+	return 0
+}
+
+func (x *ErasurePreview) GetPins() uint64 {
+	if x != nil {
+		return x.Pins
 	}
 	return 0
 }
@@ -17820,6 +17844,7 @@ type Offboard struct {
 	EndHooks      bool                   `protobuf:"varint,4,opt,name=end_hooks,json=endHooks,proto3" json:"end_hooks,omitempty"`
 	KeepTokens    bool                   `protobuf:"varint,5,opt,name=keep_tokens,json=keepTokens,proto3" json:"keep_tokens,omitempty"`       // of bots
 	ArchiveRooms  bool                   `protobuf:"varint,6,opt,name=archive_rooms,json=archiveRooms,proto3" json:"archive_rooms,omitempty"` // those that get no owner
+	Refuse        string                 `protobuf:"bytes,7,opt,name=refuse,proto3" json:"refuse,omitempty"`                                  // addresses that company sign-in refuses, with commas between them. It needs level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -17896,9 +17921,17 @@ func (x *Offboard) GetArchiveRooms() bool {
 	return false
 }
 
+func (x *Offboard) GetRefuse() string {
+	if x != nil {
+		return x.Refuse
+	}
+	return ""
+}
+
 type ListBelongings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // one's own, or for administrators anybody's
+	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`     // who is to take over; may be empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -17940,6 +17973,13 @@ func (x *ListBelongings) GetName() string {
 	return ""
 }
 
+func (x *ListBelongings) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
 // Belongings is what an account would leave behind.
 type Belongings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17957,8 +17997,10 @@ type Belongings struct {
 	Devices       []*Device              `protobuf:"bytes,12,rep,name=devices,proto3" json:"devices,omitempty"`
 	More          bool                   `protobuf:"varint,13,opt,name=more,proto3" json:"more,omitempty"` // a list is cut short
 	ResetLinks    uint32                 `protobuf:"varint,14,opt,name=reset_links,json=resetLinks,proto3" json:"reset_links,omitempty"`
-	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`   // which its deletion closes
-	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"` // which its erasure closes
+	Groups        uint32                 `protobuf:"varint,15,opt,name=groups,proto3" json:"groups,omitempty"`                       // which its deletion closes
+	Reports       uint32                 `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`                     // which its erasure closes
+	WithTo        []string               `protobuf:"bytes,17,rep,name=with_to,json=withTo,proto3" json:"with_to,omitempty"`          // those rooms of which ListBelongings.to is a member …
+	WithoutTo     []string               `protobuf:"bytes,18,rep,name=without_to,json=withoutTo,proto3" json:"without_to,omitempty"` // … and is none. A private room may be in neither
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -18103,6 +18145,20 @@ func (x *Belongings) GetReports() uint32 {
 		return x.Reports
 	}
 	return 0
+}
+
+func (x *Belongings) GetWithTo() []string {
+	if x != nil {
+		return x.WithTo
+	}
+	return nil
+}
+
+func (x *Belongings) GetWithoutTo() []string {
+	if x != nil {
+		return x.WithoutTo
+	}
+	return nil
 }
 
 // CreateBot makes an account that logs in with its token as the password.
@@ -18681,7 +18737,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xfc\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xa2\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -18702,7 +18758,8 @@ const file_parley_proto_rawDesc = "" +
 	"\aremoved\x18\xa1\x01 \x01(\bR\aremoved\x12\x11\n" +
 	"\x03app\x18\xaa\x01 \x01(\bR\x03app\x12\x1b\n" +
 	"\bpasskeys\x18\xab\x01 \x01(\rR\bpasskeys\x12\"\n" +
-	"\fpasskey_host\x18\xac\x01 \x01(\tR\vpasskeyHost\"\x1d\n" +
+	"\fpasskey_host\x18\xac\x01 \x01(\tR\vpasskeyHost\x12$\n" +
+	"\routside_rules\x18\x8c\x01 \x01(\bR\foutsideRules\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -19839,13 +19896,14 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"ErasedSpan\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough\"\x9e\x01\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough\"\xb3\x01\n" +
 	"\x0ePreviewErasure\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.parley.v1.PreviewKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\aseconds\x18\x03 \x01(\x03R\aseconds\x12\x18\n" +
 	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x18\n" +
-	"\adate_ms\x18\x82\x01 \x01(\x03R\x06dateMs\"\xa3\x02\n" +
+	"\adate_ms\x18\x82\x01 \x01(\x03R\x06dateMs\x12\x13\n" +
+	"\x04pins\x18\x8c\x01 \x01(\bR\x04pins\"\xb8\x02\n" +
 	"\x0eErasurePreview\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x12\n" +
@@ -19856,7 +19914,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\a \x01(\v2\x14.parley.v1.FileCountR\x05files\x12\x18\n" +
 	"\aseconds\x18\b \x01(\x03R\aseconds\x12\x18\n" +
 	"\aby_date\x18\x82\x01 \x01(\bR\x06byDate\x12\x1b\n" +
-	"\bimported\x18\x83\x01 \x01(\x04R\bimported\"#\n" +
+	"\bimported\x18\x83\x01 \x01(\x04R\bimported\x12\x13\n" +
+	"\x04pins\x18\x8c\x01 \x01(\x04R\x04pins\"#\n" +
 	"\vListReports\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"a\n" +
 	"\n" +
@@ -19923,7 +19982,7 @@ const file_parley_proto_rawDesc = "" +
 	"\rroom_archived\x18e \x01(\bR\froomArchived\".\n" +
 	"\bTakeHook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xa3\x01\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xbb\x01\n" +
 	"\bOffboard\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x0e\n" +
@@ -19931,9 +19990,11 @@ const file_parley_proto_rawDesc = "" +
 	"\tend_hooks\x18\x04 \x01(\bR\bendHooks\x12\x1f\n" +
 	"\vkeep_tokens\x18\x05 \x01(\bR\n" +
 	"keepTokens\x12#\n" +
-	"\rarchive_rooms\x18\x06 \x01(\bR\farchiveRooms\"$\n" +
+	"\rarchive_rooms\x18\x06 \x01(\bR\farchiveRooms\x12\x16\n" +
+	"\x06refuse\x18\a \x01(\tR\x06refuse\"4\n" +
 	"\x0eListBelongings\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xed\x03\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xa5\x04\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -19955,7 +20016,10 @@ const file_parley_proto_rawDesc = "" +
 	"\vreset_links\x18\x0e \x01(\rR\n" +
 	"resetLinks\x12\x16\n" +
 	"\x06groups\x18\x0f \x01(\rR\x06groups\x12\x18\n" +
-	"\areports\x18\x10 \x01(\rR\areports\"3\n" +
+	"\areports\x18\x10 \x01(\rR\areports\x12\x17\n" +
+	"\awith_to\x18\x11 \x03(\tR\x06withTo\x12\x1d\n" +
+	"\n" +
+	"without_to\x18\x12 \x03(\tR\twithoutTo\"3\n" +
 	"\tCreateBot\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\"5\n" +

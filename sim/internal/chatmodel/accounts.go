@@ -54,6 +54,8 @@ type Account struct {
 	address    string                           // a company sign-in with this address claims it
 	factors    past[*Factors]                   // nil: it has none
 	grants     [chat.BySinglePassword + 1]grant // by way
+
+	refused []string // the addresses that its offboarding has named
 }
 
 // Lives says that the account is not deleted.

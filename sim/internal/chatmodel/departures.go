@@ -59,6 +59,8 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		return refusal(chat.Yourself)
 	case c.To != "" && (to == nil || to == a || to.Guest() || to.IsProgram() || to.Suspended):
 		return refusal(chat.BadHandover)
+	case c.Refuse != "" && (!a.Lives() || !addressList.MatchString(c.Refuse)):
+		return refusal(chat.BadText)
 	case a.Lives():
 		m.setRole(a, false, a.Guest())
 		m.suspend(a)
@@ -87,6 +89,10 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 			p.maker.set(m.at.Index, to)
 		}
 	}
+	if c.Refuse != "" {
+		a.refused = strings.Split(lower(c.Refuse), ",")
+	}
+	m.dismissFromWarningRooms()
 	m.want.action = "offboarded " + c.Name
 	return chat.Result{UID: a.UID}
 }
@@ -133,6 +139,13 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 		b.Groups += when(v.IsGroup(), 1)
 		if v.ownedBy(a, pos) {
 			b.Rooms = append(b.Rooms, m.overview(v, a, pos))
+			switch to := m.Named(q.To, pos); {
+			case !admin, to == nil, v.Private && to != by && v.Member(by, pos) == nil:
+			case v.Member(to, pos) != nil:
+				b.WithTo = append(b.WithTo, v.name.at(pos))
+			default:
+				b.WithoutTo = append(b.WithoutTo, v.name.at(pos))
+			}
 		}
 	}
 	for _, p := range m.heldBy(a, pos) {

@@ -77,6 +77,9 @@ func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now
 			dated := v.OldByDate(cmp.Or(today, q.DateMs), time.Duration(keep)*time.Second, began)
 			through := max(uint64(old), when(p.ByDate, dated))
 			m.countErasure(&p, v, through, pos)
+			for _, msg := range when(q.Pins, v.Messages[min(v.Erased(pos), through):through]) {
+				p.Pins += when(msg.activityAt(pos).pinnedBy != nil, uint64(1))
+			}
 			p.Imported += dated - min(dated, max(through, v.Erased(pos)))
 		}
 	}
@@ -119,6 +122,11 @@ func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *rep
 	for began := min(c.Applied, pos); began <= pos; began++ {
 		least, code = m.preview(by, q, began, c.TimeAt(began), pos)
 		most, _ = m.preview(by, q, began, c.TimeAt(began)+int64(c.Elapsed), pos)
+		// Pins are read a few conversations at a time, and those of an erased author count until the sweep.
+		unsure := uint64(count(when(q.Pins, m.active), func(msg *Message) bool {
+			return msg.activity.changed() > began || msg.At(pos).AuthorErased
+		}))
+		least.Pins, most.Pins = least.Pins-min(least.Pins, unsure), most.Pins+unsure
 		if r.Code == string(code) && (code != chat.OK || between(least, got, most)) {
 			m.metIf(q.Kind == replica.PreviewRetention && got.Messages > 0, coverage.PreviewCountsMessages)
 			return
@@ -136,6 +144,7 @@ func between(least, p, most chat.Preview) bool {
 	within.Files.Bytes = min(max(p.Files.Bytes, least.Files.Bytes), most.Files.Bytes)
 	least.Messages, least.Conversations, least.Files = within.Messages, within.Conversations, within.Files
 	least.Imported = min(max(p.Imported, most.Imported), least.Imported) // fewer stay as time passes
+	least.Pins = min(max(p.Pins, least.Pins), most.Pins)
 	return p == least
 }
 

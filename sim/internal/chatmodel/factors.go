@@ -200,6 +200,7 @@ func (a *Account) listFactors(pos uint64) *chat.FactorList {
 // showSignIn adds what administrators see of the ways into an account.
 func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
 	f := a.factorsAt(pos)
+	shown.OutsideRules = m.isLinked(a, pos) && !a.link.at(pos).matched && m.hasRules.at(pos)
 	shown.Linked, shown.Removed = m.isLinked(a, pos), m.isLinked(a, pos) && a.link.at(pos).removed
 	shown.App, shown.Passkeys = f.App.ID != 0, len(f.Passkeys)
 	for _, key := range f.Passkeys {

@@ -51,6 +51,7 @@ type Model struct {
 	updates       []*update
 	provider      chat.Provider
 	issuer        past[string]
+	hasRules      past[bool] // the provider admits only some domains or groups
 
 	entries []*entry // by index, from 1; nil: it has no command
 
@@ -217,6 +218,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.SignIn, chat.Prove, chat.ApproveDevice, chat.CreateSinglePassword, chat.CreateRescue, chat.AddFactor, chat.RemoveFactor, chat.ResetFactors,
 		chat.SetProvider, chat.LinkProvider, chat.Unlink, chat.SetClaimAddress, chat.EndProviderSession, chat.Refreshed:
 		return m.signInCommand(e, d, c)
+	case chat.MoveProvider:
+		return m.moveProvider(c)
 	case chat.Logout:
 		m.closeDevice(d, chat.LoggedOut)
 	case chat.Passwd:
@@ -318,11 +321,16 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		if c.Admin && c.Guest {
 			return refusal(chat.NotAllowed)
 		}
-		return m.manage(by, c.Name, func(a *Account) { m.setRole(a, c.Admin, c.Guest) })
+		return m.manage(by, c.Name, func(a *Account) {
+			m.setRole(a, c.Admin, c.Guest)
+			if !c.Admin {
+				m.dismissFromWarningRooms()
+			}
+		})
 	case chat.Suspend:
 		return m.manage(by, c.Name, m.suspend)
 	case chat.Resume:
-		return m.manage(by, c.Name, func(a *Account) { a.Suspended = false })
+		return m.manage(by, c.Name, func(a *Account) { a.Suspended, a.refused = false, nil })
 	case chat.ResetPassword:
 		return m.setPassword(by, c.Name)
 	case chat.SetPassword:
@@ -369,7 +377,11 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.operatorSeq, m.at.Date = m.operatorSeq+1, cmp.Or(c.Date, m.at.Date)
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:
+		before := m.Level()
 		m.raise(c.Level)
+		if before < chat.Continuity {
+			m.dismissFromWarningRooms()
+		}
 	case chat.Heard:
 		m.hear(c)
 	case chat.Expire:

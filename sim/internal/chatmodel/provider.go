@@ -90,6 +90,7 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	p.Version = m.at.Index
 	m.provider, m.want.action = p, cmp.Or(when(p.Issuer == "", "turned"), "set")+" company sign-in"
 	m.issuer.set(m.at.Index, p.Issuer)
+	m.hasRules.set(m.at.Index, !p.Everybody && len(p.Domains)+len(p.Groups) > 0)
 	m.beginAges()
 	m.restartAges(func(a *Account) bool { return !sameClient && m.isLinked(a, Now) })
 	return chat.OK
@@ -127,7 +128,13 @@ func (m *Model) refuseIdentity(a *Account, c chat.Claims) chat.Code {
 
 // admission finds the account for an identity that is not linked, or nil for a new one. It also gives the invite that is used up.
 func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invite, chat.Result) {
+	if r := m.refuseAddress(c); r.Code != chat.OK {
+		return nil, nil, r
+	}
 	if a := first(m.accounts, func(a *Account) bool { return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires }); a != nil {
+		if m.Level() >= chat.Continuity && !m.passes(c) {
+			return nil, nil, m.notAdmitted(c)
+		}
 		return a, nil, refusal(m.tooWeak(a, chat.ByPassword))
 	}
 	v, waiting := m.openInvite(code), filter(m.accounts, func(a *Account) bool { return a.Lives() && a.address != "" && a.address == c.Address })
@@ -172,6 +179,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 		m.want.action = "claimed the account"
 	}
 	m.link(a, claims.Subject)
+	m.announceAdmission(a, claims, v != nil)
 	r = m.enter(e, nil, a, chat.Login(c))
 	r.Label, r.Sent = a.Name, a.since == m.at.Index
 	return r
@@ -208,6 +216,8 @@ func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 		return m.prove(e, d)
 	case m.linkedTo(p.Claims.Subject) != nil:
 		return refusal(chat.OtherIdentity)
+	case m.refuseAddress(p.Claims).Code != chat.OK:
+		return m.refuseAddress(p.Claims)
 	case !m.passes(p.Claims):
 		return m.notAdmitted(p.Claims)
 	}

@@ -46,7 +46,8 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 // settingChanged demands that a Set shows in the settings, and that those set before stay.
 func (k *Checks) settingChanged(a Applied) {
 	l := &k.Ledger
-	if _, ok := unwrapped(a.Command).(chat.SetProvider); ok {
+	switch unwrapped(a.Command).(type) {
+	case chat.SetProvider, chat.MoveProvider:
 		l.Settings["company-sign-in"] = l.Model.Setting("company-sign-in")
 	}
 	c, ok := unwrapped(a.Command).(chat.Set)

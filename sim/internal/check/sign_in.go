@@ -166,6 +166,8 @@ func (s *signInCheck) applied(a Applied) {
 		s.of(cmd.Account).address = cmd.Address
 	case chat.SetProvider:
 		s.setProvider(cmd.Provider)
+	case chat.MoveProvider:
+		s.moveProvider(cmd)
 	case chat.ConfirmRestore:
 		s.provider.Epoch = cmd.Epoch
 	case chat.Refreshed:

@@ -40,6 +40,17 @@ func (s *signInCheck) setProvider(p chat.Provider) {
 	s.provider = p
 }
 
+// moveProvider leaves it to the model which identities are taken. Each account keeps its own subject.
+func (s *signInCheck) moveProvider(cmd chat.MoveProvider) {
+	s.setProvider(cmd.Provider)
+	m := s.k.Ledger.Model
+	for _, a := range m.Accounts() {
+		if c := s.of(a.UID); c.issuer == cmd.From && m.Subject(a) != "" {
+			c.issuer = cmd.Provider.Issuer
+		}
+	}
+}
+
 func (s *signInCheck) admits(c chat.Claims) bool {
 	p := &s.provider
 	return p.Everybody || slices.Contains(p.Domains, c.Domain) || slices.ContainsFunc(c.Groups, func(g string) bool { return slices.Contains(p.Groups, g) })
@@ -68,6 +79,7 @@ func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 		s.demand(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]), "somebody gets an account whom no rule and no invite admits")
 	case a.HadReset(evidence.Invite, at-1):
 		s.suffices(uid, passwordOnly, false)
+		s.demand(m.Level() < chat.Continuity || !s.excludes(g.Told[0]), "a reset link links an identity outside the rules")
 	default:
 		s.demand(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address, "a company sign-in takes an account that is not that person's")
 	}

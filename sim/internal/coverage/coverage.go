@@ -23,7 +23,7 @@ func IsRare(m plan.Mark) bool {
 		CallBusy, CallForgotten, CallGap, CallRetry, CallReused, EntriesMended, EntriesMissed,
 		FeedSkipped, HigherLeads, OldOrder, PeerNotBelieved, PersonCame, ReplicasDiffer, SaveOverdue,
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
-		LeaverRefused, WarningsRepeated, // TestRules demands these
+		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated, // TestRules demands these
 	}, m)
 }
 

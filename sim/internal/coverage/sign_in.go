@@ -13,6 +13,10 @@ const (
 	Rescued            plan.Mark = "rescue link used"
 	JoinedByProvider   plan.Mark = "account made by a company sign-in"
 	LeaverRefused      plan.Mark = "company sign-in refused for the name of a suspended account"
+	AddressRefused     plan.Mark = "company sign-in refused for the address of a leaver"
+	AdmissionAnnounced plan.Mark = "administrators told of a company sign-in"
+	DemotedDismissed   plan.Mark = "room of administrators lost with the role"
+	LinkMoved          plan.Mark = "link moved to a new issuer"
 	LinkedByInvite     plan.Mark = "account linked by a personal invite"
 	ClaimedByAddress   plan.Mark = "imported account claimed by its address"
 	RemovedAtProvider  plan.Mark = "sign-in ended by a refresh"
@@ -24,5 +28,6 @@ const (
 // SignInMarks returns the marks of signing in.
 func SignInMarks() []plan.Mark {
 	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued, JoinedByProvider, LinkedByInvite,
+		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved,
 		ClaimedByAddress, RemovedAtProvider, RefreshOvertaken, ProviderLogout, SessionTooOld, LeaverRefused}
 }

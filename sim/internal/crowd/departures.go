@@ -19,7 +19,7 @@ func (c *crowd) depart(string) {
 		chat.SetBotToken{Name: "robo", Hash: c.newToken()})
 	c.operate(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
 	c.login("robo", true)
-	c.ask(c.somebody(), replica.ListBelongings{Name: name}, replica.ListBelongings{Name: c.whom()})
+	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.whom()})
 	c.do(name, chat.Offboard{Name: pick(c, name, c.whom()), UID: a.UID})
 	if c.oneIn(3) {
 		c.operate(pick[chat.Command](c, chat.Suspend{Name: name}, chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())}))
@@ -28,7 +28,7 @@ func (c *crowd) depart(string) {
 		c.administer(other, chat.Offboard{Name: name, UID: a.UID, To: pick(c, other, other, other, c.whom(), "robo", ""),
 			EndHooks: c.oneIn(6), KeepTokens: c.oneIn(3), ArchiveRooms: c.oneIn(4)})
 		c.postTwice(token)
-		c.ask(other, replica.ListBelongings{Name: name}, replica.ListMembers{Room: in}, replica.ListHooks{}, replica.ListAccounts{})
+		c.ask(other, replica.ListBelongings{Name: name, To: other}, replica.ListMembers{Room: in}, replica.ListHooks{}, replica.ListAccounts{})
 	}
 	if hook := c.model.Holder(token, chatmodel.Now); hook != nil {
 		c.do(c.somebody(), chat.TakeHook{ID: hook.Account.UID})

@@ -105,7 +105,7 @@ func (c *crowd) expiringRoom() {
 	c.enterAll()
 	admin := c.administrator()
 	c.stir(v, a, b, b)
-	c.ask(admin, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: v.Name, Seconds: 2})
+	c.ask(admin, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: v.Name, Seconds: 2, Pins: true})
 	c.do(admin, pick[chat.Command](c, chat.SetRetention{Room: v.ID, Seconds: 2}, chat.SetRetention{Cluster: true, Seconds: 2}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
 	if c.oneIn(3) {
 		c.commit()

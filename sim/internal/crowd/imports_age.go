@@ -30,7 +30,7 @@ func (c *crowd) ageImports(name string) {
 	c.say(name, begin.Name, 1)
 	c.operate(chat.SetRetention{Room: v.ID, Seconds: hourMs / 1000})
 	today := pick[int64](c, -1, hourMs, 3*hourMs, 3*hourMs, 1e14)
-	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60, DateMs: today}
+	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60, DateMs: today, Pins: true}
 	if !slices.IsSorted(hours) { // the count would only be a bound
 		preview.Seconds = chat.KeepForever
 	}

@@ -169,7 +169,7 @@ func (c *team) read(t target) {
 	case 1:
 		pick(c.crowd, c.react, c.revise)(t)
 	case 2:
-		c.ask(c.administrator(), c.erasureQuery(t.room), replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1})
+		c.ask(c.administrator(), c.erasureQuery(t.room), replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1, Pins: true})
 	default:
 		c.ask(t.person, pick[replica.Query](c.crowd, replica.History{Conversation: t.room.ID}, c.search(""), c.threadQuery(t.person, t.room, c.root(t.person, t.room))))
 	}

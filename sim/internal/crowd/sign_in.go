@@ -48,6 +48,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	c.setProvider()
 	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.guessCodes,
 		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore, c.letTimePass, c.overtakeProof,
+		c.returnAfterLeaving, c.moveProvider,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
 	for ; c.left > 0 && !cluster.Over(); c.left-- {
 		name := c.somebody()
@@ -59,6 +60,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	if allRules && !cluster.Over() {
 		c.replaceAdministrator()
+		c.returnAfterLeaving(c.somebody())
 	}
 	cluster.SettleSignIns()
 	cluster.Settle()

@@ -129,7 +129,7 @@ func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
 }
 
 func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
-	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Pins: true, Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
 	switch v, kind := someConversation(c, r, false), r.UpTo(8); {
 	case kind == 0:
 		askServer(c.World, r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})

@@ -1,0 +1,61 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+)
+
+// MoveProvider is SetProvider for a provider that has a new issuer and the same subjects. The links to the issuer From
+// become links to the new one, also if that is set already. Refresh tokens do not move: a provider may refuse those of
+// its old address, which would look like the removal of everybody.
+//
+// Result.Seq counts the links that have moved. Result.Queued counts those that stay, because another account has got
+// their identity at the new issuer. A repeat moves those whose identity is free by then.
+type MoveProvider struct {
+	Provider Provider
+	From     string
+}
+
+func (MoveProvider) info() Info {
+	return Info{
+		Kind: 142, Name: "moveprovider", Level: Continuity, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true,
+	}
+}
+
+func (c MoveProvider) appendTo(b []byte) []byte { return c.Provider.appendTo(appendText(b, c.From)) }
+
+func (MoveProvider) decode(r *reader) Command {
+	from := r.text()
+	return MoveProvider{r.provider(), from}
+}
+
+func (c MoveProvider) apply(s *State, x execution) {
+	if !c.Provider.isOn() || c.From == "" || c.From == c.Provider.Issuer {
+		x.out.Result.Code = BadSetting
+		return
+	}
+	s.setProvider(x, c.Provider, c.From == s.provider.Issuer)
+	if x.out.Result.Code != OK {
+		return
+	}
+	x.out.Result = Result{}
+	for _, l := range slices.Clone(s.links) {
+		switch {
+		case l.issuer != c.From:
+		case s.linkedTo(l.subject) != nil:
+			x.out.Result.Queued++
+		default:
+			l.issuer = s.provider.Issuer
+			s.links.put(s, l)
+			s.restartAges(x.at, s.byUID(l.account))
+			x.out.Result.Seq++
+		}
+	}
+}
+
+func (c MoveProvider) audit(out *Outcome) string {
+	if out.Result.Seq == 0 {
+		return SetProvider{c.Provider}.audit(out)
+	}
+	return fmt.Sprintf("moved %s from %s to %s", countOf(int64(out.Result.Seq), "link"), c.From, c.Provider.Issuer)
+}

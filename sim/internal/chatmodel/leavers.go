@@ -1,0 +1,91 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// What keeps leavers out and accounts together from level Continuity on, by core/chat/rules/sign-in.md.
+
+var addressList = regexp.MustCompile(`^[\w.-]+@[\w.-]+(,[\w.-]+@[\w.-]+){0,9}$`)
+
+// refuseAddress refuses to link an identity whose address an offboarding has named.
+func (m *Model) refuseAddress(c chat.Claims) chat.Result {
+	for _, a := range m.accounts {
+		if a.Lives() && (slices.Contains(a.refused, lower(c.Address)) || slices.Contains(a.refused, lower(c.Username))) {
+			m.observer.Met(coverage.AddressRefused)
+			return chat.Result{Code: chat.NotAdmitted, Label: "refused-address"}
+		}
+	}
+	return chat.Result{}
+}
+
+// announceAdmission follows the link that a sign-in has made.
+func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
+	if m.Level() < chat.Continuity {
+		return
+	}
+	isNew := a.since == m.at.Index
+	m.want.action = cmp.Or(m.want.action, "joined with company sign-in")
+	leavers := m.names(func(o *Account) bool { return o.Lives() && o.Suspended && !o.IsProgram() && !m.isLinked(o, Now) })
+	if n := len(leavers); n > 10 {
+		leavers = append(leavers[:10], fmt.Sprint("and ", n-10, " more"))
+	}
+	hasLeaversName := first(m.accounts, func(o *Account) bool { return m.mayBeLeaver(o, c) }) != nil
+	why := cmp.Or(
+		when(!m.passes(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
+		when(isNew && (hasLeaversName || !invited && len(leavers) > 0),
+			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
+		when(isNew && !invited && len(m.bearers(a.Name)) > 1, "A deleted account had that name."))
+	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
+	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).isWarned) != nil {
+		m.observer.Met(coverage.AdmissionAnnounced)
+		m.tellAdministrators(fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
+			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.Name, why))
+	}
+}
+
+// dismissFromWarningRooms follows a role that is taken away, and the rise to the level.
+func (m *Model) dismissFromWarningRooms() {
+	for _, v := range when(m.Level() >= chat.Continuity, m.rooms) {
+		for _, member := range when(v.key.now() == warningRoom, v.Members) {
+			if !member.Account.Admin() {
+				m.observer.Met(coverage.DemotedDismissed)
+				m.dismiss(member, true)
+			}
+		}
+	}
+}
+
+func (m *Model) moveProvider(c chat.MoveProvider) (r chat.Result) {
+	if c.From == "" || c.Provider.Issuer == "" || c.From == c.Provider.Issuer {
+		return refusal(chat.BadSetting)
+	}
+	staysRequired := c.From == m.provider.Issuer && m.Setting("company-sign-in") == "required"
+	if r.Code = m.setProvider(c.Provider); r.Code != chat.OK {
+		return r
+	}
+	if staysRequired {
+		m.settings.show(m.at.Index, "company-sign-in", "required")
+	}
+	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Lives() && a.link.now().issuer == c.From }) {
+		l := a.link.now()
+		if m.linkedTo(l.subject) != nil {
+			r.Queued++
+			continue
+		}
+		m.observer.Met(coverage.LinkMoved)
+		l.issuer = c.Provider.Issuer
+		a.link.set(m.at.Index, l)
+		m.restartAges(func(o *Account) bool { return o == a })
+		r.Seq++
+		m.want.action = fmt.Sprint("moved ", r.Seq, " link")
+	}
+	return r
+}

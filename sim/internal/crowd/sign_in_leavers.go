@@ -1,0 +1,58 @@
+package crowd
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// returnAfterLeaving offboards an administrator who is not linked. People then come through the provider: with the
+// refused address, with another name, and with a reset link.
+func (c *signInCrowd) returnAfterLeaving(stays string) {
+	name, code := fmt.Sprint("L", c.next()), chatmodel.HashOf(c.next())
+	c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
+	a := c.account(name)
+	if a == nil || c.model.Level() < chat.Continuity {
+		return
+	}
+	address := name + ".berg@" + proofs.Domain
+	for _, cmd := range []chat.Command{
+		chat.SetRole{Name: stays, Admin: true}, chat.SetRole{Name: name, Admin: true},
+		chat.Warn{Topic: name, Text: "full"}, chat.Warn{Topic: name}, chat.SetRole{Name: name, Admin: c.oneIn(2)},
+		chat.Offboard{Name: name, UID: a.UID, Refuse: pick(c.crowd, address, address, "a@b,"+address, "berg")},
+	} {
+		c.operate(cmd)
+	}
+	c.run(c.newcomer(name + ".berg"))
+	c.run(c.newcomer(name + ".other"))
+	c.operate(chat.Resume{Name: name})
+	c.operate(chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
+	back := c.newcomer(name + ".berg")
+	back.Invite = code
+	c.run(back)
+}
+
+// moveProvider gives the provider its other issuer. The operator may say so only after somebody has signed in there.
+func (c *signInCrowd) moveProvider(name string) {
+	p, who := c.model.Provider(), c.person(name)
+	if p.Issuer == "" || c.model.Level() < chat.Continuity {
+		return
+	}
+	from := p.Issuer
+	p.Issuer = "https://other.example"
+	if from == p.Issuer {
+		p.Issuer = "https://id.example"
+	}
+	p.Epoch, _ = c.world.Position()
+	if c.oneIn(3) {
+		c.operate(chat.SetProvider{Provider: p})
+		c.run(c.entry("", c.stranger(), c.world.Provider().Authorize(who, p.Issuer)))
+	}
+	c.operate(chat.MoveProvider{Provider: p, From: pick(c.crowd, from, from, from, from, p.Issuer)})
+	c.enter(name, c.rightProof(name))
+	c.ask(name, replica.Whoami{})
+}
