@@ -310,6 +310,8 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Settings.QuietDays = 0
 			older = append(older, c)
 		case chat.Refreshed:
+			c.Claims.TokenLifeSec = 0
+			older = append(older, c)
 			c.Claims.OldSession = false
 			older = append(older, c)
 		case chat.Offboard:

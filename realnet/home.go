@@ -140,6 +140,9 @@ const teamPrefix = "parley3-"
 // upkeepPrefix is the same for the settings of level Upkeep.
 const upkeepPrefix = "parley4-"
 
+// continuityPrefix is the same for those of level Continuity.
+const continuityPrefix = "parley5-"
+
 // anyTokenPrefix also matches those of later versions.
 var anyTokenPrefix = regexp.MustCompile(`^parley[1-9]\d*-`)
 
@@ -149,6 +152,8 @@ func (b *Birth) Token() string {
 	sum := sha256.Sum256(text)
 	prefix := tokenPrefix
 	switch s := b.Settings; {
+	case s.UnconfirmedMaxSec != 0:
+		prefix = continuityPrefix
 	case s.EditAlways || s.HideNames || s.GuestDailyFiles != 0 || s.RequireProvider || s.SessionIdleSec != 0 || s.SessionMaxSec != 0 || s.RequireFactor:
 		prefix = upkeepPrefix
 	case s.MinPassword != 0 || s.BackupEverySec != 0 || s.BackupKeep != 0:
@@ -162,7 +167,7 @@ func (b *Birth) Token() string {
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
 	rest, ok := strings.CutPrefix(pasted.Token(token), tokenPrefix)
-	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix} {
+	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix, continuityPrefix} {
 		if !ok {
 			rest, ok = strings.CutPrefix(rest, prefix)
 		}

@@ -40,7 +40,7 @@ type providerWorkers struct {
 	logouts []string // the ids of the last logout tokens that this server has acknowledged
 }
 
-// uncheckedRefresh is a refresh that has brought a token, but no claims. The replica takes that for a success.
+// uncheckedRefresh is a refresh that has brought a token, but no claims.
 type uncheckedRefresh struct {
 	cause error
 	at    time.Duration
@@ -175,18 +175,23 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
 	}
 	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.server.cfg.WallDate()}
+	if err == nil {
+		return done
+	}
+	failure := openid.FailureOf(err)
 	switch {
-	case err == nil:
-	case openid.CodeOf(err) == chat.ProofSpent:
-		done.Revoked = true
-		w.server.log.Info("the provider has ended a company sign-in", "subject", job.Subject, "reason", err)
 	case person.RefreshToken != "":
 		w.unchecked.Store(&uncheckedRefresh{err, w.server.now()})
 		w.log("a company sign-in was renewed, but its domain and groups were not checked", "subject", job.Subject, "reason", err)
+		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
+			return done
+		}
+	case failure >= chat.TokenInvalid:
+		w.log("the provider has refused to renew a company sign-in", "subject", job.Subject, "reason", err)
 	default:
-		done.Trouble = err.Error()
 		w.log("a company sign-in could not be renewed, and goes on", "subject", job.Subject, "reason", err)
 	}
+	done.Failure, done.Trouble = failure, err.Error()
 	return done
 }
 

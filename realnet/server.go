@@ -269,6 +269,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
+		cfg.CompareRenewals = true
 		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
 		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members

@@ -294,6 +294,8 @@ type Account struct {
 	PasskeyHost string `json:"passkey_host,omitempty"` // the name at which the newest one works
 
 	OutsideRules bool `json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
+
+	InDoubt bool `json:"in_doubt,omitempty"` // the last renewal of its company sign-in has failed
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -312,6 +314,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		link, linked := s.linkOf(a)
 		shown.Linked, shown.Removed = linked, link.removed
 		shown.OutsideRules = linked && !link.matched && !s.provider.passes(Claims{})
+		shown.InDoubt = s.isInDoubt(a)
 		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {
 			if !s.fenced(d) {

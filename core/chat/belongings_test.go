@@ -213,6 +213,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	for _, f := range fates {
 		delete(byName, f.table)
 	}
+	delete(byName, "provider_token")
 	delete(byName, "provider_link") // an account with a password has neither: see TestDeletionForgetsTheIdentity
 	delete(byName, "claim_address")
 	delete(byName, "refused_address") // see TestOffboardingRefusesAddresses

@@ -30,7 +30,7 @@ var commands = []Command{
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	SignIn{}, Prove{}, LinkProvider{}, Unlink{}, ApproveDevice{}, CreateSinglePassword{},
 	AddFactor{}, RemoveFactor{}, ResetFactors{},
-	SetProvider{}, MoveProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{},
+	SetProvider{}, MoveProvider{}, CreateRescue{}, EndProviderSession{}, SetClaimAddress{}, Refreshed{}, RefreshFailed{},
 	DropFile{}, SetPhoto{}, LoseFiles{}, SetBucket{}, ReserveFile{}, StoreFiles{}, ExpireFiles{},
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},

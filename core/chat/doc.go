@@ -40,7 +40,8 @@
 // Ways in: proofs beside passwords, company sign-in, second factors, and the ages of sessions. They may use accounts, invites and warnings. Every command
 // that opens a device asks way.go.
 //
-//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go provider_removal.go import_address.go
+//	way.go proof.go sign_in.go sign_in_grant.go sign_in_age.go sign_in_advice.go provider.go provider_link.go provider_removal.go
+//	provider_token.go provider_doubt.go import_address.go
 //	provider_move.go provider_leavers.go
 //	factor.go factor_proof.go factor_rows.go
 //

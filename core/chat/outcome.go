@@ -79,6 +79,8 @@ type Settings struct {
 	SessionIdleSec  int  `json:",omitempty"` // a person's device ends when it was unused for so long; 0: after 90 days
 	SessionMaxSec   int  `json:",omitempty"` // it ends so long after its sign-in; 0: only company sign-in has a limit
 	RequireFactor   bool `json:",omitempty"` // a password alone lets no person in
+
+	UnconfirmedMaxSec int `json:",omitempty"` // how long a company sign-in lasts while its renewals fail; 0: three days
 }
 
 // DefaultSettings are those of a new cluster.

@@ -72,8 +72,7 @@ func (s *State) spendProof(x execution, a *account) {
 	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
 		s.spendFactorProof(x.at, a, &p)
 	case ByProvider:
-		l, _ := s.linkOf(a)
-		s.renewLink(x.at, l, p.Claims)
+		s.signedInAtProvider(x.at, a, p.Claims)
 	}
 }
 

@@ -46,6 +46,8 @@ type Claims struct {
 	IssuedAt     int64  // Unix seconds
 	RefreshToken string // empty: the provider gave none
 	OldSession   bool   // the provider has recognized the browser, and not asked lately who uses it
+
+	TokenLifeSec uint64 // how long the refresh token lasts; 0: the provider does not say. It needs level Continuity
 }
 
 // The refusals of company sign-in.
@@ -276,7 +278,11 @@ func (c *Claims) appendTo(b []byte) []byte {
 	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
 	b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted)
 	if c.OldSession {
-		b[len(b)-1] |= 2 // the two flags share a byte
+		b[len(b)-1] |= 2 // the flags share a byte
+	}
+	if c.TokenLifeSec != 0 {
+		b[len(b)-1] |= 4
+		b = appendNumber(b, c.TokenLifeSec)
 	}
 	b = appendText(appendText(b, c.Username), c.DisplayName)
 	return appendText(appendNumber(appendText(b, c.Session), zigzag(c.IssuedAt)), c.RefreshToken)
@@ -284,10 +290,14 @@ func (c *Claims) appendTo(b []byte) []byte {
 
 func (r *reader) claims() Claims {
 	subject, address, domain, groups, flags := r.text(), r.text(), r.text(), readList(r, 1, r.text), r.byte()
-	if flags > 3 {
+	var life uint64
+	if flags&4 != 0 {
+		life = r.number()
+	}
+	if flags > 7 || flags&4 != 0 && life == 0 {
 		r.fail(errCanonical)
 	}
-	return Claims{subject, address, domain, groups, flags&1 != 0, r.text(), r.text(), r.text(), unzigzag(r.number()), r.text(), flags&2 != 0}
+	return Claims{subject, address, domain, groups, flags&1 != 0, r.text(), r.text(), r.text(), unzigzag(r.number()), r.text(), flags&2 != 0, life}
 }
 
 var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("id"), blobColumns("config")...)}

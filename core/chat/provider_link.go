@@ -19,7 +19,7 @@ type providerLink struct {
 	matched bool // a rule has admitted the person at some time, so the rules go on applying. Others came by an invite
 	removed bool // the provider has ended the sign-in, and there was none since
 
-	token   string // for the next refresh; may be empty
+	token   string // for the next refresh; may be empty. Level Continuity has sessionToken instead
 	version uint64 // index of the entry that brought the token, or refreshed it
 	checked int64  // its cluster time
 }
@@ -72,7 +72,9 @@ func (s *State) renewLink(at Stamp, l providerLink, c Claims) {
 	s.links.put(s, l)
 }
 
+// dropToken forgets all refresh tokens of an account.
 func (s *State) dropToken(uid UID) {
+	s.tokens.removeAll(s, s.byUID(uid))
 	if l, _ := s.links.find(rowKey{uint64(uid)}); l.token != "" {
 		l.token = ""
 		s.links.put(s, l)

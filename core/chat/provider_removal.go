@@ -10,27 +10,14 @@ import (
 
 const byProvider = "your company's sign-in"
 
-// RefreshToken is what the leader needs to ask the provider whether it still knows somebody.
-type RefreshToken struct {
-	Account UID
-	Subject string
-	Token   string
-	Version uint64 // changes with each refresh, and with each sign-in that brings a token
-	Due     int64  // cluster time
-}
+// What administrators are told of an account.
+const (
+	removedThere = "was removed there, or the session there has ended"
+	outsideRules = "is no longer in an allowed domain or group"
+)
 
 // RefreshNs is the time between the refreshes of one account.
 func (p Provider) RefreshNs() int64 { return cmp.Or(p.RefreshSec, 3600) * second }
-
-// RefreshTokens yields the refresh token of each linked account that has one, by uid.
-func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
-	every := s.provider.RefreshNs()
-	for _, l := range s.links {
-		if l.token != "" && l.issuer == s.provider.Issuer && !yield(RefreshToken{l.account, l.subject, l.token, l.version, l.checked + every}) {
-			return
-		}
-	}
-}
 
 // Refreshed is the leader's: the provider has answered a refresh. It does nothing if a sign-in has brought another token since.
 type Refreshed struct {
@@ -42,8 +29,12 @@ type Refreshed struct {
 	Date         int64  // the shell's: a leader that no client calls does not know the date
 }
 
-func (Refreshed) info() Info {
-	return Info{Kind: 108, Name: "refreshed", Level: Upkeep, From: FromLeader, Rate: Unlimited}
+func (c Refreshed) info() Info {
+	info := Info{Kind: 108, Name: "refreshed", Level: Upkeep, From: FromLeader, Rate: Unlimited}
+	if c.Claims.TokenLifeSec != 0 {
+		info.Level = Continuity
+	}
+	return info
 }
 
 func (c Refreshed) appendTo(b []byte) []byte {
@@ -56,23 +47,56 @@ func (Refreshed) decode(r *reader) Command {
 }
 
 func (c Refreshed) apply(s *State, x execution) {
-	l, _ := s.links.find(rowKey{uint64(c.Account)})
-	if l.token == "" || l.version != c.TokenVersion {
-		return
-	}
 	if c.Version != s.provider.Version { // the claims were gathered for other rules, but the old token is spent all the same
 		c.Claims.Subject = ""
 	}
 	x.at.Date = cmp.Or(c.Date, x.at.Date)
 	switch {
+	case s.level < Continuity:
+		c.applyToLink(s, x)
+	case c.Revoked: // the level has risen since the leader got this answer
+		RefreshFailed{Account: c.Account, TokenVersion: c.TokenVersion, Failure: TokenInvalid, Final: true}.apply(s, x)
+	default:
+		c.applyToSession(s, x)
+	}
+}
+
+// applyToLink is the rule of level Upkeep, where an account has one token.
+func (c Refreshed) applyToLink(s *State, x execution) {
+	l, _ := s.links.find(rowKey{uint64(c.Account)})
+	if l.token == "" || l.version != c.TokenVersion {
+		return
+	}
+	switch a := s.byUID(l.account); {
 	case c.Revoked:
-		s.removeByProvider(x, l, "was removed there, or the session there has ended")
-	case c.Claims.Subject != "" && s.refuseIdentity(s.byUID(l.account), c.Claims) != OK:
-		s.removeByProvider(x, l, "is no longer in an allowed domain or group")
+		s.removeByProvider(x, a, removedThere)
+	case !c.admits(s, a):
+		s.removeByProvider(x, a, outsideRules)
 	default:
 		c.Claims.RefreshToken = cmp.Or(c.Claims.RefreshToken, l.token)
 		s.renewLink(x.at, l, c.Claims)
 	}
+}
+
+func (c Refreshed) applyToSession(s *State, x execution) {
+	t, found := s.answeredToken(c.Account, c.TokenVersion)
+	switch a := s.byUID(c.Account); {
+	case !found:
+	case c.admits(s, a):
+		t.accept(x.at, c.Claims)
+		s.tokens.put(s, t)
+		l, _ := s.linkOf(a)
+		c.Claims.RefreshToken = ""
+		s.renewLink(x.at, l, c.Claims)
+	case t.place != s.newestToken(a).place: // a spare may have the scopes or the claims of an earlier time
+		s.retireToken(x.at, a, t)
+	default:
+		s.removeByProvider(x, a, outsideRules)
+	}
+}
+
+func (c Refreshed) admits(s *State, a *account) bool {
+	return c.Claims.Subject == "" || s.refuseIdentity(a, c.Claims) == OK
 }
 
 func (Refreshed) audit(out *Outcome) string {
@@ -82,20 +106,25 @@ func (Refreshed) audit(out *Outcome) string {
 	return "ended all devices of " + out.Name
 }
 
-// removeByProvider ends whatever would let a person back in. It does not suspend: a provider answers alike for a token that has only
+// removeByProvider ends whatever would let a person back in. It does not suspend: a provider may answer alike for a token that has only
 // expired, and a suspension would stop the account's webhooks. So administrators decide the rest.
-func (s *State) removeByProvider(x execution, l providerLink, why string) {
-	a := s.byUID(l.account)
-	l.token, l.removed = "", true
-	s.links.put(s, l)
+func (s *State) removeByProvider(x execution, a *account, why string) {
+	s.dropToken(a.uid)
 	s.endAllDevices(x.at, a, byProvider, x.out)
-	s.endGrants(a)
-	s.endInvitesOf(a)
-	s.endResets(a, true)
+	s.markRemoved(a)
 	s.tellAdministrators(x.at, fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+
 		"If %[1]s has left, hand over rooms, webhooks and bots with `parley user offboard %[1]s`, or under Administration in the page. "+
 		"Otherwise %[1]s can sign in again.", a.name, why), x.out)
 	x.out.Name = a.name
+}
+
+func (s *State) markRemoved(a *account) {
+	l, _ := s.links.find(rowKey{uint64(a.uid)})
+	l.removed = true
+	s.links.put(s, l)
+	s.endGrants(a)
+	s.endInvitesOf(a)
+	s.endResets(a, true)
 }
 
 // EndProviderSession is a back-channel logout that a server has verified. It ends the devices and grants that go back to a sign-in of
@@ -133,6 +162,14 @@ func (c EndProviderSession) apply(s *State, x execution) {
 
 func (c EndProviderSession) endFor(s *State, x execution, a *account) {
 	ends := func(o origin) bool { return o.issuedAt <= c.IssuedAt && (c.Session == "" || c.Session == o.session) }
+	if s.level >= Continuity && c.Session != "" { // a logout of all sessions may be a removal, which the tokens will show
+		s.logOutToken(x.at, a, ends)
+	}
+	s.endSignIns(x, a, ends)
+}
+
+// endSignIns ends the devices and grants of an account that have certain origins.
+func (s *State) endSignIns(x execution, a *account, ends func(origin) bool) {
 	for _, d := range slices.Clone(a.devices) {
 		if in, _ := s.signInOf(d); ends(in.origin) {
 			x.out.Result.Discarded += bit(!s.fenced(d))

@@ -68,7 +68,8 @@ func (w *world) imported(name, address string) UID {
 
 func (w *world) refreshOf(name string) Refreshed {
 	l, _ := w.s.linkOf(w.s.recipient(name))
-	return Refreshed{Account: l.account, TokenVersion: l.version, Version: w.s.provider.Version}
+	version := max(l.version, w.s.newestToken(w.s.recipient(name)).version)
+	return Refreshed{Account: l.account, TokenVersion: version, Version: w.s.provider.Version}
 }
 
 // The provider's word finds, claims or makes an account, or is refused. A trial gives the same verdict.
@@ -230,7 +231,7 @@ func TestRotationSurvivesASignInWithoutToken(t *testing.T) {
 	rotation.Claims.RefreshToken, c.RefreshToken = "next", ""
 	w.signIn("phone", c, OK)
 	w.internal(rotation)
-	equal(t, "token", w.s.links[0].token, "next")
+	equal(t, "token", w.s.tokens[0].text, "next")
 }
 
 // A logout ends the devices of its session, with the terminals that they approved, and none that came later.
@@ -335,7 +336,7 @@ func TestDeletionForgetsTheIdentity(t *testing.T) {
 	w.shows("ada", Prove{}, w.vouched(employee("bob"), InviteHash{}), OtherIdentity)
 	w.shows("ada", Prove{}, w.vouched(employee("ada"), InviteHash{}), OK)
 	w.shows("ada", DeleteAccount{}, fresh, OK)
-	for _, table := range []*row.Table{providerLinkTable, claimAddressTable} {
+	for _, table := range []*row.Table{providerLinkTable, sessionTokenTable, claimAddressTable} {
 		equal(t, table.Name, len(w.store.rows(table)), 0)
 	}
 }

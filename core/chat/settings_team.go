@@ -40,6 +40,7 @@ func (s *Settings) teamList() []setting {
 		{name: "session-idle", number: &s.SessionIdleSec, max: 90 * daySec, level: Upkeep},
 		{name: "session-max", number: &s.SessionMaxSec, max: 365 * daySec, level: Upkeep},
 		{name: "second-factor", flag: &s.RequireFactor, max: 1, level: Upkeep},
+		{name: "unconfirmed-max", number: &s.UnconfirmedMaxSec, max: 30 * daySec, level: Continuity},
 	}
 }
 
@@ -47,7 +48,8 @@ func (s *Settings) teamOptions() []option {
 	list := s.teamList()
 	password, every, keep, file, own, all := list[0], list[1], list[2], list[3], list[4], list[5]
 	names, guests := list[8], list[9]
-	idle, age := list[11], list[12]
+	idle, age, doubt := list[11], list[12], list[14]
+	doubt.min = 1
 	idle.min = minIdleSec
 	keep.min = 1
 	file.min = 1
@@ -66,6 +68,7 @@ func (s *Settings) teamOptions() []option {
 		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days", number: idle, unit: 1, period: true},
 		{name: age.name, meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in", number: age, unit: 1, period: true},
 		{name: "second-factor", meaning: "whether people without company sign-in need a one-time code or a passkey to sign in", words: []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
+		{name: doubt.name, meaning: "time for which people stay signed in while the identity provider does not confirm them", number: doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
 	}
 }
 

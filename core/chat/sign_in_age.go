@@ -133,7 +133,7 @@ func (s *State) maxAgeNs(a *account) int64 {
 	if most == 0 && (linked || s.mustLink(a)) {
 		most = linkedMaxNs
 	}
-	if linked && l.token == "" {
+	if linked && l.token == "" && len(s.tokens.of(a)) == 0 {
 		most = min(most, uncheckedMaxNs)
 	}
 	return most

@@ -50,6 +50,8 @@ func (s *State) delegate(x execution, kind Way, hash InviteHash) Code {
 		return IsBot
 	case code != OK:
 		return code
+	case s.isInDoubt(x.caller()): // a new sign-in at the provider ends the doubt
+		return ProofNeeded
 	case hash == InviteHash{}:
 		return BadProof
 	}

@@ -59,6 +59,7 @@ type State struct {
 
 	provider  Provider
 	links     rowSet[providerLink]
+	tokens    rowSet[sessionToken]
 	addresses rowSet[claimAddress]
 	refused   rowSet[refusedAddresses]
 	grants    rowSet[signInGrant]

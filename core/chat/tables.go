@@ -32,6 +32,7 @@ var tables = []*table{
 	factorState, passkeyState,
 	sharedAlertState,
 	refusedAddressState,
+	sessionTokenState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -118,6 +118,7 @@ func (s *State) setCredential(at Stamp, a *account, hash string) {
 	s.grants.removeAll(s, a)
 	s.addresses.removeAll(s, a)
 	s.links.removeAll(s, a)
+	s.tokens.removeAll(s, a)
 }
 
 // hasLocalWay says whether an account's holder could sign in without a provider.

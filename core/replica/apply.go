@@ -89,7 +89,7 @@ func (m *Machine) internalApplied(cmd chat.Command, out *Output) {
 		m.relays.postApplied(m, &c, out)
 	case chat.ImportMessage:
 		m.relays.importApplied(m, &c, out)
-	case chat.Refreshed:
+	case chat.Refreshed, chat.RefreshFailed:
 		m.refresher.applied(m, c, out)
 	case chat.LoseFiles:
 		if len(m.outcome.Files) > 0 {

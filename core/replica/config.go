@@ -58,6 +58,8 @@ type Config struct {
 	// CheckResetLinks has the leader refuse below level Continuity what Apply refuses from then on: see
 	// chat.State.ResetEvadesRules. Input logs before format 7 are replayed without.
 	CheckResetLinks bool
+
+	CompareRenewals bool // see refresh_inquiry.go. Without it, as in input logs before format 7, each invalid_grant is final
 }
 
 func (c Config) withDefaults() Config {

@@ -130,6 +130,7 @@
 // # Refreshing sign-ins
 //
 //   - refresh.go: the leader asks the identity provider whether it still knows each linked account.
+//   - refresh_inquiry.go: it judges a refusal beside the answers for other accounts.
 //
 // State: refresher.
 //

@@ -127,6 +127,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)
+		proof.Claims = m.refresher.signedIn(m, proof.Claims)
 		if m.refusesResetLink(&w, proof) {
 			proof.Refusal, proof.Claims = chat.NotAdmitted, chat.Claims{}
 		}

@@ -61,5 +61,8 @@ func (c *Client) forLog(err error, clientSecret string, others ...string) error 
 	if len(text) > maxError {
 		text = strings.ToValidUTF8(text[:maxError-len("…")], "") + "…"
 	}
+	if kind := FailureOf(err); kind.IsRefusal() {
+		return tokenRefusal{failure{CodeOf(err), text}, kind}
+	}
 	return failure{CodeOf(err), text}
 }

@@ -50,6 +50,7 @@ func (c *Client) Exchange(ctx context.Context, secret, proofJSON string) (Person
 		return Person{}, c.forLog(err, secret, proof.Code, proof.Verifier)
 	}
 	person, err := c.identify(ctx, d, tokens, nonceOf(proof.Challenge()))
+	person.TokenLifeSec = tokenLifeSec(tokens)
 	return person, c.forLog(err, secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
@@ -70,8 +71,8 @@ func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, err
 		return Person{}, c.forLog(err, secret, token)
 	}
 	person, err := c.identify(ctx, d, tokens, "")
-	person.RefreshToken = tokens.RefreshToken
-	return person, c.forLog(err, secret, tokens.AccessToken, tokens.RefreshToken)
+	person.RefreshToken, person.TokenLifeSec = tokens.RefreshToken, tokenLifeSec(tokens)
+	return person, c.forLog(classifyClaims(err), secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
 // Check reads the provider's configuration, and tries the client secret with a code that does not exist. A provider that looks
@@ -104,7 +105,7 @@ func (c *Client) askForTokens(ctx context.Context, doing, secret string, ask fun
 		config := c.config(d)
 		config.ClientSecret, config.Endpoint.AuthStyle = secret, style
 		tokens, err = ask(config)
-		if err = explainTokenError(doing, err); !errors.Is(err, errClientRefused) {
+		if err = classify(explainTokenError(doing, err), err); !errors.Is(err, errClientRefused) {
 			break
 		}
 	}

@@ -79,6 +79,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.NotifySettings]():       {6, 6, 6, 6, 6},
 	reflect.TypeFor[replica.ListConversations](): {3, 3, 3, 3},
 	reflect.TypeFor[replica.Listing]():           {3, 3, 3, 3},
+	reflect.TypeFor[chat.Claims]():               {11, 11, 11, 11, 11, 11},
+	reflect.TypeFor[replica.RefreshDone]():       {5, 5, 5, 5, 5, 5},
 	reflect.TypeFor[replica.Output]():            {18, 19, 20, 20, 24},
 	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6},
 	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16},

@@ -1,0 +1,229 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// From level Continuity on, an account has a refresh token for each of its sessions at the provider, because a token
+// may end with its session. The newest one speaks for the person. The others are spares, which take over if it ends.
+
+// sessionToken is the refresh token of one session. Its times are cluster times, and 0 means none.
+type sessionToken struct {
+	account UID
+	place   uint64 // index of the sign-in that brought it; 0: it is from below level Continuity
+	version uint64 // index of that entry, or of the provider's last answer
+	text    string
+
+	session   string // these two are those of the origin of its devices
+	issuedAt  int64
+	loggedOut bool // the provider has ended the session, and has not renewed the token since
+
+	checked int64 // when the provider last accepted it
+	renewBy int64 // it is due then, if the usual interval has not passed before
+	expires int64 // as the provider has announced
+
+	doubtSince   int64 // the first renewal that has failed since checked
+	refusedSince int64 // the first of those that the provider has answered
+}
+
+// RefreshToken is what the leader needs to ask the provider whether it still knows somebody.
+type RefreshToken struct {
+	Account UID
+	Subject string
+	Token   string
+	Version uint64 // changes with each refresh, and with each sign-in that brings a token
+	Due     int64  // cluster time
+
+	Name string // of the account
+
+	// The rest is zero below level Continuity. Times are cluster times, and 0 means none.
+	Place        uint64 // tells the tokens of an account apart
+	Spare        bool   // the account has a newer one
+	LoggedOut    bool   // the provider has sent a logout for its session
+	Expires      int64
+	DoubtSince   int64 // no renewal has worked since then
+	RefusedSince int64 // the provider has refused it since then
+}
+
+// RefreshTokens yields the refresh tokens of the linked accounts, by uid and place.
+func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
+	every := s.provider.RefreshNs()
+	for _, l := range s.links {
+		if l.issuer != s.provider.Issuer {
+			continue
+		}
+		a := s.byUID(l.account)
+		list := s.tokens.of(a)
+		if l.token != "" {
+			list = []sessionToken{l.sessionToken()}
+		}
+		for i, t := range list {
+			due := t.checked + every
+			if t.renewBy != 0 {
+				due = min(due, t.renewBy)
+			}
+			if !yield(RefreshToken{
+				Account: l.account, Subject: l.subject, Token: t.text, Version: t.version, Due: due, Name: a.name,
+				Place: t.place, Spare: i < len(list)-1, LoggedOut: t.loggedOut,
+				Expires: t.expires, DoubtSince: t.doubtSince, RefusedSince: t.refusedSince,
+			}) {
+				return
+			}
+		}
+	}
+}
+
+const (
+	minRenewalNs    = 2 * second // or a token with a fixed end would be renewed ever faster
+	maxTokenLifeSec = 3650 * daySec
+)
+
+// RenewWithinNs is how soon the refresh token must be renewed: after half its life. It is 0 if that is not known.
+func (c Claims) RenewWithinNs() int64 {
+	if c.TokenLifeSec == 0 {
+		return 0
+	}
+	return max(c.tokenLifeNs()/2, minRenewalNs)
+}
+
+func (c Claims) tokenLifeNs() int64 { return int64(min(c.TokenLifeSec, maxTokenLifeSec)) * second }
+
+// accept notes that the provider has just given or renewed the token.
+func (t *sessionToken) accept(at Stamp, c Claims) {
+	if c.RefreshToken != "" {
+		t.text = strings.Clone(c.RefreshToken)
+	}
+	t.version, t.checked, t.renewBy = at.Index, at.Time, 0
+	t.loggedOut, t.doubtSince, t.refusedSince = false, 0, 0
+	if c.TokenLifeSec != 0 {
+		t.renewBy, t.expires = at.Time+c.RenewWithinNs(), at.Time+c.tokenLifeNs()
+	} else if t.expires < at.Time-minRenewalNs { // in its last second, a token's life is rounded to nothing
+		t.expires = 0
+	}
+}
+
+// covers says whether a sign-in belongs to the token's session. If the provider names none, each sign-in is one.
+func (t sessionToken) covers(o origin) bool {
+	return o.way == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
+}
+
+func (t sessionToken) origin() origin {
+	return origin{way: ByProvider, session: t.session, issuedAt: t.issuedAt}
+}
+
+func (l providerLink) sessionToken() sessionToken {
+	return sessionToken{account: l.account, version: l.version, text: l.token, checked: l.checked}
+}
+
+// adoptTokens returns a copy of an account's tokens, oldest first. If its link has one from below level Continuity,
+// that moves here first. Its session was not stored, so it gets that of the latest sign-in which can have brought it.
+func (s *State) adoptTokens(a *account) []sessionToken {
+	if l, _ := s.linkOf(a); l.token != "" {
+		t := l.sessionToken()
+		for _, in := range s.signIns.of(a) {
+			if in.way == ByProvider && in.since <= l.checked && in.issuedAt > t.issuedAt {
+				t.session, t.issuedAt = in.session, in.issuedAt
+			}
+		}
+		s.dropToken(a.uid)
+		s.tokens.put(s, t)
+	}
+	return slices.Clone(s.tokens.of(a))
+}
+
+// answeredToken finds the token that an answer of the provider is about, unless it has changed since.
+func (s *State) answeredToken(uid UID, version uint64) (sessionToken, bool) {
+	if a := s.byUID(uid); a != nil && s.level >= Continuity && s.isLinked(a) {
+		for _, t := range s.adoptTokens(a) {
+			if t.version == version {
+				return t, true
+			}
+		}
+	}
+	return sessionToken{}, false
+}
+
+// newestToken is zero if the account has none.
+func (s *State) newestToken(a *account) sessionToken {
+	if list := s.tokens.of(a); len(list) > 0 {
+		return list[len(list)-1]
+	}
+	return sessionToken{}
+}
+
+// signedInAtProvider ends all doubt about an account, and keeps the token of the sign-in. Older tokens stay only for
+// other sessions that still have a device.
+func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
+	if s.level >= Continuity {
+		next := sessionToken{account: a.uid, place: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
+		next.accept(at, c)
+		for _, t := range s.adoptTokens(a) {
+			inUse := slices.ContainsFunc(s.signIns.of(a), func(in deviceSignIn) bool { return t.covers(in.origin) })
+			if next.text != "" && (!inUse || t.covers(next.origin()) || t.text == next.text) {
+				s.tokens.remove(s, t.key())
+			} else if t.doubtSince != 0 {
+				t.doubtSince, t.refusedSince = 0, 0
+				s.tokens.put(s, t)
+			}
+		}
+		if next.text != "" {
+			s.tokens.put(s, next)
+		}
+		c.RefreshToken = ""
+	}
+	l, _ := s.linkOf(a)
+	s.renewLink(at, l, c)
+}
+
+// retireToken drops one of several tokens. The person may have left, so the newest of the rest is due at once.
+func (s *State) retireToken(at Stamp, a *account, t sessionToken) {
+	s.tokens.remove(s, t.key())
+	next := s.newestToken(a)
+	next.renewBy = at.Time
+	s.tokens.put(s, next)
+}
+
+// logOutToken follows the logout of one session. An account's only token stays, because it may outlast its session.
+func (s *State) logOutToken(at Stamp, a *account, ends func(origin) bool) {
+	list := s.adoptTokens(a)
+	switch i := slices.IndexFunc(list, func(t sessionToken) bool { return ends(t.origin()) }); {
+	case i < 0:
+	case len(list) > 1:
+		s.retireToken(at, a, list[i])
+	default:
+		list[i].loggedOut = true
+		s.tokens.put(s, list[i])
+	}
+}
+
+var sessionTokenTable = &row.Table{
+	Name: "provider_token", Key: 2, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "place", "version", "issued_at", "logged_out", "checked", "renew_by",
+		"expires", "doubt_since", "refused_since"), blobColumns("session", "token")...),
+}
+
+var sessionTokenState = func() *table {
+	t := rowSetTable(sessionTokenTable, func(s *State) *rowSet[sessionToken] { return &s.tokens }, readSessionToken)
+	t.salvage = salvagedAt(Continuity, t.loadRow)
+	return t
+}()
+
+func readSessionToken(s *State, v []row.Value) (sessionToken, bool) {
+	l, linked := s.links.find(rowKey{uint64(v[0].Int)})
+	return sessionToken{
+		account: UID(v[0].Int), place: uint64(v[1].Int), version: uint64(v[2].Int), issuedAt: v[3].Int,
+		loggedOut: v[4].Int != 0, checked: v[5].Int, renewBy: v[6].Int, expires: v[7].Int,
+		doubtSince: v[8].Int, refusedSince: v[9].Int, session: strings.Clone(v[10].Str), text: strings.Clone(v[11].Str),
+	}, linked && l.token == "" && v[11].Str != ""
+}
+
+func (t sessionToken) key() rowKey { return rowKey{uint64(t.account), t.place} }
+
+func (t sessionToken) row() row.Row {
+	r := numberRow(sessionTokenTable, uint64(t.account), t.place, t.version, uint64(t.issuedAt), bit(t.loggedOut),
+		uint64(t.checked), uint64(t.renewBy), uint64(t.expires), uint64(t.doubtSince), uint64(t.refusedSince))
+	return withTexts(r, t.session, t.text)
+}

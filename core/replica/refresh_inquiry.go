@@ -1,0 +1,181 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+)
+
+// No single answer shows that somebody has left. Providers refuse a removed person with any error, and some say
+// invalid_grant to everybody while their directory is away. So a refusal starts an inquiry: the leader renews other
+// accounts, the witnesses. If those work, it asks for the refused token again, and only that second refusal is final.
+// One outage cannot cause both refusals, because the provider has worked between them (G22).
+
+// quorumOfWitnesses is how many accounts an inquiry renews at least, if there are so many. As many refused accounts are
+// an outage if they outnumber the witnesses, whom the provider may have answered from a cache.
+const quorumOfWitnesses = 3
+
+// inquiry compares the refused accounts with others. A new leader begins its own.
+type inquiry struct {
+	wanted   bool          // a refusal has come since the last one began
+	nextAt   time.Duration // repeated refusals start none before
+	after    uint64        // only a Refresh with a higher ID counts; 0: no inquiry is open
+	renewed  []chat.UID    // the witnesses that have worked, sorted
+	outageAt int64         // cluster time at which one last found an outage
+	tendedAt time.Duration
+}
+
+// doubt is what a job knows of the failures of its token.
+type doubt struct {
+	since, refusedSince int64 // as in chat.RefreshToken, but also below level Continuity
+
+	failure    chat.TokenFailure // the last one that this server has seen
+	refusedID  uint64            // refresher.lastID when it saw the first refusal
+	finalAfter uint64            // the refusal of a Refresh with a higher ID is final; 0: none is
+	retryAt    time.Duration
+}
+
+// isFinal notes a failure, and says whether it ends the token.
+func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
+	d, was, clock := &j.doubt, j.doubt, m.clusterNow(m.now)
+	d.since, d.failure, d.finalAfter = cmp.Or(d.since, clock), in.failure(), 0
+	d.retryAt = m.now + retryPause(m.chat.Provider())
+	if !d.failure.IsRefusal() {
+		return false
+	}
+	// An end that the provider has announced needs no witness, unless an outage may have caused it.
+	t := j.token
+	announced := d.failure == chat.TokenExpired || t.Expires != 0 && clock >= t.Expires
+	if t.LoggedOut || announced && was.since == 0 {
+		return true
+	}
+	d.refusedSince, d.refusedID = cmp.Or(d.refusedSince, clock), cmp.Or(d.refusedID, r.lastID)
+	if was.finalAfter != 0 && in.ID > was.finalAfter && d.failure >= was.failure {
+		return true
+	}
+	if !t.Spare {
+		r.inquiry.wanted = true
+		if was.refusedID == 0 {
+			r.inquiry.nextAt = 0
+		}
+	}
+	return false
+}
+
+// confirmed notes that a renewal has worked. It is also a witness for the account's other tokens.
+func (r *refresher) confirmed(m *Machine, j *refreshJob, id uint64) {
+	q, account := &r.inquiry, j.token.Account
+	j.doubt = doubt{}
+	if i, found := slices.BinarySearch(q.renewed, account); !found && q.after != 0 && id > q.after {
+		q.renewed = slices.Insert(q.renewed, i, account)
+	}
+	for i := range r.jobs {
+		if other := &r.jobs[i]; other.token.Account == account && id > other.doubt.refusedID && r.isRipe(m, other.doubt) {
+			r.askLastTime(other)
+		}
+	}
+}
+
+// isRipe says whether a token was refused for long enough to be judged. invalid_grant needs no time, except after an
+// outage: a provider may come back for one account after another.
+func (r *refresher) isRipe(m *Machine, d doubt) bool {
+	return d.failure >= chat.TokenInvalid && d.refusedSince > r.inquiry.outageAt || r.hasLasted(m, d)
+}
+
+// hasLasted says whether a token was refused for a whole interval without an outage.
+func (r *refresher) hasLasted(m *Machine, d doubt) bool {
+	from := max(d.refusedSince, r.inquiry.outageAt)
+	return d.failure.IsRefusal() && m.clusterNow(m.now)-from >= m.chat.Provider().RefreshNs()
+}
+
+func (r *refresher) askLastTime(j *refreshJob) {
+	j.doubt.finalAfter, j.doubt.retryAt = r.lastID, 0
+	if !j.isOpen() {
+		j.at = 0
+	}
+}
+
+// inquire begins an inquiry, makes witnesses due, or ends it. The jobs are in line with the state.
+func (r *refresher) inquire(m *Machine) {
+	q, pause := &r.inquiry, retryPause(m.chat.Provider())
+	if m.now-q.tendedAt > 2*pause { // another server has led meanwhile, so the evidence is old
+		q.after, q.renewed = 0, nil
+		for i := range r.jobs {
+			r.jobs[i].doubt.finalAfter = 0
+		}
+	}
+	q.tendedAt = m.now
+	if q.after == 0 && q.wanted && m.now >= q.nextAt {
+		q.wanted, q.after, q.nextAt = false, r.lastID, m.now+pause/2
+	}
+	if q.after != 0 {
+		c := r.takeCensus(m)
+		missing := max(c.refused, quorumOfWitnesses) - len(q.renewed)
+		if c.refused > 0 && missing > 0 && c.asked+len(c.idle) > 0 {
+			r.callWitnesses(c.idle, missing-c.asked)
+			return
+		}
+		r.conclude(m, c)
+	}
+	if q.wanted {
+		r.lookAt = min(r.lookAt, max(q.nextAt, m.now+refreshLookGap))
+	}
+}
+
+// census sorts the accounts by how their newest tokens stand in an inquiry.
+type census struct {
+	all     int
+	refused int
+	asked   int                 // possible witnesses that have a job
+	idle    []chat.RefreshToken // those that have none
+}
+
+func (r *refresher) takeCensus(m *Machine) (c census) {
+	for t := range m.chat.RefreshTokens {
+		if t.Spare {
+			continue
+		}
+		c.all++
+		i, hasJob := slices.BinarySearchFunc(r.jobs, refreshJob{token: t}, compareJobs)
+		switch _, renewed := slices.BinarySearch(r.inquiry.renewed, t.Account); {
+		case hasJob && r.jobs[i].doubt.refusedSince != 0:
+			c.refused++
+		case renewed:
+		case !hasJob:
+			c.idle = append(c.idle, t)
+		case r.jobs[i].doubt.failure == 0:
+			c.asked++
+		}
+	}
+	return c
+}
+
+// callWitnesses renews up to n tokens early: those that are due next.
+func (r *refresher) callWitnesses(idle []chat.RefreshToken, n int) {
+	slices.SortStableFunc(idle, func(a, b chat.RefreshToken) int { return cmp.Compare(a.Due, b.Due) })
+	for _, t := range idle[:max(0, min(n, len(idle)))] {
+		r.jobs = append(r.jobs, refreshJob{token: t})
+	}
+	slices.SortFunc(r.jobs, compareJobs)
+}
+
+// conclude ends an inquiry. It judges only the tokens that were refused before it began.
+func (r *refresher) conclude(m *Machine, c census) {
+	q := &r.inquiry
+	outnumbered := c.refused >= quorumOfWitnesses && c.refused > len(q.renewed)
+	works := len(q.renewed) > 0 && !outnumbered
+	if !works && c.refused > 1 {
+		q.outageAt = m.clusterNow(m.now)
+	}
+	for i := range r.jobs {
+		j := &r.jobs[i]
+		// A team's only linked account never has a witness, so time alone must tell.
+		alone := c.all == 1 && j.doubt.failure >= chat.TokenInvalid && r.hasLasted(m, j.doubt)
+		if alone || works && j.doubt.refusedID <= q.after && r.isRipe(m, j.doubt) {
+			r.askLastTime(j)
+		}
+	}
+	q.after, q.renewed = 0, nil
+}

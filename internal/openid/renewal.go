@@ -1,0 +1,83 @@
+package openid
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"strconv"
+
+	"golang.org/x/oauth2"
+
+	"parley/core/chat"
+)
+
+// tokenRefusal is an error that the provider has answered, and that may be about the person.
+type tokenRefusal struct {
+	error
+	kind chat.TokenFailure
+}
+
+func (r tokenRefusal) Unwrap() error { return r.error }
+
+// FailureOf classifies an error of Client.Refresh. Whether a refusal is meant is for the replica to judge.
+func FailureOf(err error) chat.TokenFailure {
+	if r, ok := errors.AsType[tokenRefusal](err); ok {
+		return r.kind
+	} else if err != nil {
+		return chat.TokenUnanswered
+	}
+	return 0
+}
+
+// expiryWords are descriptions that mean only that the person must sign in again: Entra's codes for a sign-in frequency,
+// an idle token and an expired second factor, and the words of Google, Dex and Keycloak. "Expired or revoked" is none.
+var expiryWords = regexp.MustCompile(
+	`(?i)^AADSTS(70043|700082|50078)\b|\binvalid_rapt\b|^(refresh token (is |has )?expired|token is not active)\.?$`)
+
+// classify adds to explained what kind of answer the token endpoint has given.
+func classify(explained, cause error) error {
+	answer, ok := errors.AsType[*oauth2.RetrieveError](cause)
+	if !ok {
+		return explained
+	}
+	switch status := answer.Response.StatusCode; {
+	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status == http.StatusGatewayTimeout:
+		return explained
+	case status >= http.StatusInternalServerError:
+	case expiryWords.MatchString(answer.ErrorDescription):
+		return tokenRefusal{explained, chat.TokenExpired}
+	case answer.ErrorCode == "invalid_grant":
+		return tokenRefusal{explained, chat.TokenInvalid}
+	}
+	return tokenRefusal{explained, chat.TokenRefused}
+}
+
+// userInfoRefusal matches the text of an error, which is all that go-oidc keeps of the status.
+var userInfoRefusal = regexp.MustCompile(`^ask UserInfo: 40[0134] `)
+
+// classifyClaims is classify for a provider that renews a token, and then does not say whose it is.
+func classifyClaims(err error) error {
+	if err != nil && userInfoRefusal.MatchString(err.Error()) {
+		return tokenRefusal{err, chat.TokenRefused}
+	}
+	return err
+}
+
+// tokenLifeSec is how long the refresh token of an answer lasts, or 0 if the answer does not say. No standard names the field.
+func tokenLifeSec(tokens *oauth2.Token) uint64 {
+	for _, name := range []string{"refresh_expires_in", "refresh_token_expires_in"} {
+		var seconds float64
+		switch v := tokens.Extra(name).(type) {
+		case float64:
+			seconds = v
+		case int64:
+			seconds = float64(v)
+		case string:
+			seconds, _ = strconv.ParseFloat(v, 64) // 0 if it is no number
+		}
+		if seconds >= 1 {
+			return uint64(min(seconds, 1<<31))
+		}
+	}
+	return 0
+}
