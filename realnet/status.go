@@ -65,6 +65,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.PageAddress = l.pages.View().Own().GetAddress()
 	l.certs.Describe(reply)
 	l.describeProvider(reply)
+	l.describePasskeys(reply)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

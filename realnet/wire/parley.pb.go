@@ -12398,66 +12398,67 @@ func (x *StatusRequest) GetProof() []byte {
 
 // StatusReply describes one replica. PublicStatus in status.go says which fields everybody gets.
 type StatusReply struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	ClusterName     string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Cluster         []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Id              uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
-	Address         string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	Version         string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	Boot            uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
-	UptimeMs        int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
-	Page            string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"`                                  // the URL of its page for browsers; empty: it serves none
-	PageAddress     string                 `protobuf:"bytes,71,opt,name=page_address,json=pageAddress,proto3" json:"page_address,omitempty"` // as PageNote.address
-	PageTaken       string                 `protobuf:"bytes,72,opt,name=page_taken,json=pageTaken,proto3" json:"page_taken,omitempty"`       // the page's usual host:port, if that was in use at the start
-	Role            Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
-	Term            uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
-	Leader          uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
-	LeaderForMs     int64                  `protobuf:"varint,11,opt,name=leader_for_ms,json=leaderForMs,proto3" json:"leader_for_ms,omitempty"` // since this replica has known this leader in this term
-	Epoch           uint64                 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Applied         uint64                 `protobuf:"varint,13,opt,name=applied,proto3" json:"applied,omitempty"` // in memory
-	Durable         uint64                 `protobuf:"varint,14,opt,name=durable,proto3" json:"durable,omitempty"` // applied index in the store
-	Commit          uint64                 `protobuf:"varint,15,opt,name=commit,proto3" json:"commit,omitempty"`
-	Last            uint64                 `protobuf:"varint,16,opt,name=last,proto3" json:"last,omitempty"`
-	Compact         uint64                 `protobuf:"varint,17,opt,name=compact,proto3" json:"compact,omitempty"`
-	Digest          []uint64               `protobuf:"fixed64,18,rep,packed,name=digest,proto3" json:"digest,omitempty"`                     // of the rows at durable, 2 lanes
-	FsyncP99Us      uint64                 `protobuf:"varint,19,opt,name=fsync_p99_us,json=fsyncP99Us,proto3" json:"fsync_p99_us,omitempty"` // of the last saves
-	Members         []*MemberStatus        `protobuf:"bytes,20,rep,name=members,proto3" json:"members,omitempty"`
-	Policy          *Policy                `protobuf:"bytes,21,opt,name=policy,proto3" json:"policy,omitempty"`
-	Feeds           uint64                 `protobuf:"varint,22,opt,name=feeds,proto3" json:"feeds,omitempty"`
-	Accounts        uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
-	Sessions        uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
-	Resigning       bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
-	Saves           uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                             // since it started; each is one transaction and one sync
-	Free            int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                               // bytes on its disk, beyond the reserve
-	ShortOfSpace    bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`         // it refuses commands for that …
-	Full            bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                               // … and takes no entries
-	Quarantine      string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                    // why its rows are of no use; empty: they are good
-	Diverged        bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                       // replicas differ and none is known to be right: no writes
-	Mending         string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                          // why it waits for entries of its log; empty: it does not
-	Level           uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                             // the feature level in force; 0: it is of a version that knows only the first
-	Behind          []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                    // members that are not known to know the newest level that this server knows
-	Aside           bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                             // it keeps its database as it was before damage in it was repaired
-	ClearClients    []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`            // other machines that have a session in clear text; 20 at most
-	MembersIndex    uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`           // of the configuration that members are taken from
-	Backups         *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                          // none: it makes none by itself
-	LeftoverBackups []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`  // about those in folders that it no longer uses, also if it makes none
-	Warnings        []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                        // what else is wrong with it, as sentences for operators
-	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                             // its wall clock, in Unix milliseconds; 0: it does not say
-	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"`   // newest first
-	DetailsHidden   bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`        // the request had no valid proof
-	Domain          *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                           // none: the cluster has none
-	Certificates    []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                               // of its page
-	NoAdministrator bool                   `protobuf:"varint,102,opt,name=no_administrator,json=noAdministrator,proto3" json:"no_administrator,omitempty"` // the cluster has accounts, and no person who can sign in as an administrator
-	WarningTopics   []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`        // one for each of warnings; it stays the same while the text changes
-	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`           // the topics of the problems that administrators know of
-	WrongPasswords  uint64                 `protobuf:"varint,110,opt,name=wrong_passwords,json=wrongPasswords,proto3" json:"wrong_passwords,omitempty"`    // since this server started
-	RefusedGuesses  uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
-	Files           *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
-	WebPush         *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
-	Erasure         *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
-	Posts           *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	ClusterName      string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Cluster          []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Id               uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
+	Address          string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	Version          string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Boot             uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
+	UptimeMs         int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
+	Page             string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"`                                  // the URL of its page for browsers; empty: it serves none
+	PageAddress      string                 `protobuf:"bytes,71,opt,name=page_address,json=pageAddress,proto3" json:"page_address,omitempty"` // as PageNote.address
+	PageTaken        string                 `protobuf:"bytes,72,opt,name=page_taken,json=pageTaken,proto3" json:"page_taken,omitempty"`       // the page's usual host:port, if that was in use at the start
+	Role             Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
+	Term             uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
+	Leader           uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
+	LeaderForMs      int64                  `protobuf:"varint,11,opt,name=leader_for_ms,json=leaderForMs,proto3" json:"leader_for_ms,omitempty"` // since this replica has known this leader in this term
+	Epoch            uint64                 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Applied          uint64                 `protobuf:"varint,13,opt,name=applied,proto3" json:"applied,omitempty"` // in memory
+	Durable          uint64                 `protobuf:"varint,14,opt,name=durable,proto3" json:"durable,omitempty"` // applied index in the store
+	Commit           uint64                 `protobuf:"varint,15,opt,name=commit,proto3" json:"commit,omitempty"`
+	Last             uint64                 `protobuf:"varint,16,opt,name=last,proto3" json:"last,omitempty"`
+	Compact          uint64                 `protobuf:"varint,17,opt,name=compact,proto3" json:"compact,omitempty"`
+	Digest           []uint64               `protobuf:"fixed64,18,rep,packed,name=digest,proto3" json:"digest,omitempty"`                     // of the rows at durable, 2 lanes
+	FsyncP99Us       uint64                 `protobuf:"varint,19,opt,name=fsync_p99_us,json=fsyncP99Us,proto3" json:"fsync_p99_us,omitempty"` // of the last saves
+	Members          []*MemberStatus        `protobuf:"bytes,20,rep,name=members,proto3" json:"members,omitempty"`
+	Policy           *Policy                `protobuf:"bytes,21,opt,name=policy,proto3" json:"policy,omitempty"`
+	Feeds            uint64                 `protobuf:"varint,22,opt,name=feeds,proto3" json:"feeds,omitempty"`
+	Accounts         uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
+	Sessions         uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
+	Resigning        bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
+	Saves            uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                               // since it started; each is one transaction and one sync
+	Free             int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                                 // bytes on its disk, beyond the reserve
+	ShortOfSpace     bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`           // it refuses commands for that …
+	Full             bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                                 // … and takes no entries
+	Quarantine       string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                      // why its rows are of no use; empty: they are good
+	Diverged         bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                         // replicas differ and none is known to be right: no writes
+	Mending          string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                            // why it waits for entries of its log; empty: it does not
+	Level            uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                               // the feature level in force; 0: it is of a version that knows only the first
+	Behind           []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                      // members that are not known to know the newest level that this server knows
+	Aside            bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                               // it keeps its database as it was before damage in it was repaired
+	ClearClients     []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`              // other machines that have a session in clear text; 20 at most
+	MembersIndex     uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`             // of the configuration that members are taken from
+	Backups          *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                            // none: it makes none by itself
+	LeftoverBackups  []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`    // about those in folders that it no longer uses, also if it makes none
+	Warnings         []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                          // what else is wrong with it, as sentences for operators
+	DateMs           int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                               // its wall clock, in Unix milliseconds; 0: it does not say
+	RollbackReports  []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"`     // newest first
+	DetailsHidden    bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`          // the request had no valid proof
+	Domain           *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                             // none: the cluster has none
+	Certificates     []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                                 // of its page
+	NoAdministrator  bool                   `protobuf:"varint,102,opt,name=no_administrator,json=noAdministrator,proto3" json:"no_administrator,omitempty"`   // the cluster has accounts, and no person who can sign in as an administrator
+	StrandedPasskeys string                 `protobuf:"bytes,103,opt,name=stranded_passkeys,json=strandedPasskeys,proto3" json:"stranded_passkeys,omitempty"` // leader: a sentence about passkeys that were made under another name of the page
+	WarningTopics    []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`          // one for each of warnings; it stays the same while the text changes
+	ToldWarnings     []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`             // the topics of the problems that administrators know of
+	WrongPasswords   uint64                 `protobuf:"varint,110,opt,name=wrong_passwords,json=wrongPasswords,proto3" json:"wrong_passwords,omitempty"`      // since this server started
+	RefusedGuesses   uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
+	Files            *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
+	WebPush          *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
+	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
@@ -12831,6 +12832,13 @@ func (x *StatusReply) GetNoAdministrator() bool {
 		return x.NoAdministrator
 	}
 	return false
+}
+
+func (x *StatusReply) GetStrandedPasskeys() string {
+	if x != nil {
+		return x.StrandedPasskeys
+	}
+	return ""
 }
 
 func (x *StatusReply) GetWarningTopics() []string {
@@ -19537,7 +19545,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xeb\x0e\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x98\x0f\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -19592,7 +19600,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\x12/\n" +
 	"\x06domain\x18d \x01(\v2\x17.parley.v1.DomainStatusR\x06domain\x12@\n" +
 	"\fcertificates\x18e \x03(\v2\x1c.parley.v1.CertificateStatusR\fcertificates\x12)\n" +
-	"\x10no_administrator\x18f \x01(\bR\x0fnoAdministrator\x12&\n" +
+	"\x10no_administrator\x18f \x01(\bR\x0fnoAdministrator\x12+\n" +
+	"\x11stranded_passkeys\x18g \x01(\tR\x10strandedPasskeys\x12&\n" +
 	"\x0ewarning_topics\x18\xbe\x01 \x03(\tR\rwarningTopics\x12$\n" +
 	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\x12'\n" +
 	"\x0fwrong_passwords\x18n \x01(\x04R\x0ewrongPasswords\x12'\n" +

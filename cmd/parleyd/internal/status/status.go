@@ -127,6 +127,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 		}
 		if cluster, is := view.(*View); is && !f.json {
 			cluster.printCopies(io.Err)
+			cluster.printPasskeys(io.Err)
 		}
 		if !f.watch {
 			return view.verdict()

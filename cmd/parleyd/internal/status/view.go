@@ -51,6 +51,8 @@ type View struct {
 
 	NoAdministrator bool `json:"no_administrator,omitempty"` // not among the problems: a cluster may be meant to have none
 
+	StrandedPasskeys string `json:"stranded_passkeys,omitempty"` // not among them either: only their owners can replace them
+
 	siteView
 
 	Copies []copyView `json:"copies,omitempty"` // no problems: the cluster is well, and the copy may have ended
@@ -140,6 +142,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *View {
 			v.Up++
 			v.Index = max(v.Index, r.GetCommit())
 			v.NoAdministrator = v.NoAdministrator || r.GetLeader() == r.GetId() && r.GetNoAdministrator()
+			v.StrandedPasskeys = cmp.Or(v.StrandedPasskeys, r.GetStrandedPasskeys())
 		}
 	}
 	v.findLeader(replies)
