@@ -42,7 +42,7 @@ const (
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe linearizability/crosscheck`
 	examples  = `core/chat/texttest`
-	anyTest   = `internal/tier internal/proctest internal/oidctest` // what every test may import
+	anyTest   = `internal/tier internal/proctest internal/geotagtest internal/oidctest` // what every test may import
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -55,6 +55,7 @@ var rooms = []room{
 	{name: "internal/durable"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
+	{name: "internal/geotagtest"},
 	{name: "internal/slackid"},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
@@ -199,6 +200,7 @@ var rooms = []room{
 	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
+	{name: "cmd/parley/internal/geotag"},
 	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
 	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/accountname"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
@@ -218,7 +220,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
-	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
+	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode localfile problem profile render safe textinput") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/accountname internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +

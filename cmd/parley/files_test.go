@@ -18,6 +18,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/geotagtest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -318,4 +319,20 @@ func TestEditNeedsItsFiles(t *testing.T) {
 	p.play([]step{{"ada", 0, "send bob --file $D/a.txt", ""}})
 	p.wrap = func(link app.Link) app.Link { return noHistory{link} }
 	p.play([]step{{"ada", exit.No, "edit bob 1 new", "the answer is damaged"}})
+}
+
+// send tells of a photo's location, and removes it on request: also from standard input, and in a repeated run.
+func TestSendPhotoWithLocation(t *testing.T) {
+	tier.Slow(t)
+	p := newWithFolder(t)
+	p.stdin = string(geotagtest.JPEG())
+	p.write("p.jpg", p.stdin)
+	p.play([]step{
+		{"ada", 0, "send #ops --file $D/p.jpg --remove-location --id k", "without the location"},
+		{"ada", 0, "send #ops --file - --name p.jpg --remove-location --id k", "without the location"},
+		{"bob", 0, "download #ops last -o -", "!" + geotagtest.Place},
+		{"ada", 0, "send #ops --file $D/p.jpg", `^parley: "p.jpg" is sent with the location .* --remove-location`},
+		{"bob", 0, "download #ops last -o -", geotagtest.Place},
+		{"ada", 0, "send #ops --file $D/a.txt --remove-location", "!location"},
+	})
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
+	"parley/internal/geotagtest"
 	"parley/internal/tier"
 )
 
@@ -329,7 +330,7 @@ func TestLooksOfUploads(t *testing.T) {
 	ada := open(t, c.url).signUp("ada")
 	room, thread := ada.roomAndThread()
 	c.person(chat.Signup{Name: "bob"}).say("#general", "Who has the photos from the launch?")
-	photo := onDisk(t, "IMG_2041.jpg", jpegWithLocation(t))
+	photo := onDisk(t, "IMG_2041.jpg", geotagtest.JPEG())
 	room.choose(photo, onDisk(t, "Launch plan, final version of Thursday.pdf", noise(300<<10)))
 	ada.hasStored(2)
 	ada.limitUploads(200 << 10)

@@ -39,7 +39,8 @@ all members; at a terminal, a large room asks first. ada,bob is a group of you a
 --thread NUMBER replies in the thread of that message, or in the one that the message is a reply in.
 
 --file FILE sends a file, and may be given up to 10 times. The text may then be left out. --file - is
-standard input, and needs --name. An upload goes on at another server if its own fails.
+standard input, and needs --name. An upload goes on at another server if its own fails. If a photo
+or a video tells where it was taken, send says so, and --remove-location leaves that out.
 
 Flags may stand anywhere. Behind -- everything is text, --json and -h as well.
 
@@ -69,7 +70,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 			if err := o.check(list[1:]); err != nil {
 				return err
 			}
-			files, err := outgoingFiles(o.paths, o.name)
+			files, err := outgoingFiles(o.paths, o.name, o.removeLocation)
 			if err != nil {
 				return err
 			}
@@ -118,6 +119,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 	cmd.Flags().BoolVar(&o.also, "also", false, "with --thread: show the reply in the conversation too")
 	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "send this `FILE`; - is standard input")
 	cmd.Flags().StringVar(&o.name, "name", "", "the `NAME` that others see for standard input, or for the only file")
+	cmd.Flags().BoolVar(&o.removeLocation, "remove-location", false, "send photos and videos without where they were taken")
 	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
 	cmd.Flags().StringVar(&o.wait, "wait", "applied", "`WHAT` to wait for; the only choice is applied")
 	return cmd
@@ -138,6 +140,8 @@ type sending struct {
 	paths []string
 	name  string
 	files []event.File // once they are uploaded
+
+	removeLocation bool
 }
 
 func (o *sending) check(rest []string) error {
@@ -149,6 +153,8 @@ func (o *sending) check(rest []string) error {
 		return problem.Usage("--reply quotes a message in the conversation, and --thread replies in a thread: give one")
 	case o.also && o.thread == 0:
 		return problem.Usage("--also goes with --thread")
+	case o.removeLocation && len(o.paths) == 0:
+		return problem.Usage("--remove-location goes with --file")
 	case o.lines && o.id != "":
 		return problem.Usage("--id is the key of one message, and --lines sends many")
 	case len(o.id) > 200:

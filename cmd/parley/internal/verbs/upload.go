@@ -19,6 +19,7 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/geotag"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/localfile"
 	"parley/cmd/parley/internal/problem"
@@ -63,10 +64,12 @@ type outgoing struct {
 	path string // - is standard input
 	name string
 	*localfile.Source
+
+	removeLocation bool
 }
 
 // outgoingFiles checks the paths, and finds the files' names. name is for standard input, or for the only file.
-func outgoingFiles(paths []string, name string) (list []outgoing, _ error) {
+func outgoingFiles(paths []string, name string, removeLocation bool) (list []outgoing, _ error) {
 	stdin := slices.Index(paths, "-")
 	switch {
 	case len(paths) > chat.MaxFiles:
@@ -79,7 +82,7 @@ func outgoingFiles(paths []string, name string) (list []outgoing, _ error) {
 		return nil, problem.Usage("--name names standard input, or the only --file")
 	}
 	for i, path := range paths {
-		f := outgoing{path: path, name: filepath.Base(path)}
+		f := outgoing{path: path, name: filepath.Base(path), removeLocation: removeLocation}
 		if i == stdin || len(paths) == 1 {
 			f.name = cmp.Or(name, f.name)
 		}
@@ -206,7 +209,26 @@ func prepare(ctx context.Context, s *cluster.Session, to, text string, list []ou
 	if err := openToUpload(ctx, s, list); err != nil {
 		return err
 	}
-	return checkRecipient(ctx, s, to)
+	if err := checkRecipient(ctx, s, to); err != nil {
+		return err
+	}
+	return checkLocations(s, list)
+}
+
+// checkLocations removes where photos and videos were taken, if that is asked for. Otherwise it tells of it.
+func checkLocations(s *cluster.Session, list []outgoing) error {
+	for _, f := range list {
+		switch without, found, err := geotag.Remove(f.SectionReader); {
+		case err != nil:
+			return f.unreadable(err)
+		case found && f.removeLocation:
+			f.Source.SectionReader = without
+			s.Note("%q is sent without the location at which it was taken", f.name)
+		case found:
+			s.Note("%q is sent with the location at which it was taken; --remove-location leaves that out", f.name)
+		}
+	}
+	return nil
 }
 
 // sendFiles is parley send with --file.
@@ -257,6 +279,9 @@ func repeatMessage(ctx context.Context, s *cluster.Session, o sending, text stri
 	}
 	largest := slices.MaxFunc(record.Files, func(a, b event.File) int { return cmp.Compare(a.Size, b.Size) })
 	if err := openFiles(ctx, s, list, largest.Size); err != nil {
+		return err
+	}
+	if err := checkLocations(s, list); err != nil {
 		return err
 	}
 	files, err := describeFiles(ctx, list)
@@ -331,6 +356,9 @@ func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.S
 // typedUpload is \upload. The message then goes its way like a typed one.
 func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
+	const flag = "--remove-location"
+	removeLocation := slices.Contains(paths, flag)
+	paths = slices.DeleteFunc(paths, func(word string) bool { return word == flag })
 	to := d.Conversation()
 	switch {
 	case to == "":
@@ -338,7 +366,7 @@ func typedUpload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case len(paths) == 0 || !whole || slices.Contains(paths, "-"):
 		return d.Invalid(c.Line, `it is \upload FILE… [-- TEXT]; put a path with spaces in quotes`)
 	}
-	list, err := outgoingFiles(paths, "")
+	list, err := outgoingFiles(paths, "", removeLocation)
 	if err != nil {
 		return d.Refuse(err)
 	}
@@ -410,5 +438,5 @@ func drawPhoto(f outgoing) (outgoing, error) {
 		return f, p
 	}
 	content := io.NewSectionReader(bytes.NewReader(drawn), 0, int64(len(drawn)))
-	return outgoing{f.path, name, &localfile.Source{SectionReader: content}}, nil
+	return outgoing{path: f.path, name: name, Source: &localfile.Source{SectionReader: content}}, nil
 }

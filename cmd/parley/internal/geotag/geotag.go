@@ -1,0 +1,150 @@
+// Package geotag removes from a photo or a video where it was taken, as the page's parts/upload/location.js does.
+//
+// It overwrites those bytes where they stand. So pixels and orientation stay, and so do the offsets by which HEIC and
+// motion photos find their parts. These parts have metadata of their own, so it searches all of a picture.
+package geotag
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"io"
+	"slices"
+)
+
+const (
+	maxBytes = 128 << 20 // that are read at once
+	maxParts = 1000      // boxes in a list, and pieces of metadata of one kind
+)
+
+var bigEndian = binary.BigEndian
+
+// Remove returns the bytes of a file without its location, and whether it had one. It goes by the content, not by a
+// name. The result reads from the file, which it does not change.
+func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
+	head, err := read(file, span{0, 12})
+	if err != nil {
+		return nil, false, err
+	}
+	spans, erase := []span{{0, file.Size()}}, eraseMetadata
+	switch {
+	case has(head, 0, "\x89PNG\r\n"):
+		erase = eraseInPNG
+	case has(head, 0, "\xff\xd8\xff", "II*\x00", "MM\x00*"), has(head, 0, "RIFF") && has(head, 8, "WEBP"):
+	case has(head, 4, "ftyp") && has(head, 8, "hei", "hev", "mif", "msf1", "avif", "avis"):
+	case has(head, 4, "ftyp", "moov", "mdat", "wide"):
+		if spans, err = metadataOfMovie(file); err != nil {
+			return nil, false, err
+		}
+	default:
+		return file, false, nil
+	}
+	for _, s := range spans {
+		b, err := read(file, s)
+		if err != nil {
+			return nil, false, err
+		}
+		if erase(b) {
+			file, found = io.NewSectionReader(overlay{file, s.at, b}, 0, file.Size()), true
+		}
+	}
+	return file, found, nil
+}
+
+type span struct{ at, size int64 }
+
+func read(file *io.SectionReader, s span) ([]byte, error) {
+	b := make([]byte, min(s.size, file.Size()-s.at, maxBytes))
+	_, err := io.ReadFull(io.NewSectionReader(file, s.at, s.size), b)
+	return b, err
+}
+
+// overlay is a file with other bytes in one place.
+type overlay struct {
+	file  io.ReaderAt
+	at    int64
+	bytes []byte
+}
+
+func (o overlay) ReadAt(b []byte, at int64) (int, error) {
+	n, err := o.file.ReadAt(b, at)
+	if from, to := max(at, o.at), min(at+int64(n), o.at+int64(len(o.bytes))); from < to {
+		copy(b[from-at:to-at], o.bytes[from-o.at:])
+	}
+	return n, err
+}
+
+// rest is b[at:], or empty if b has no such offset.
+func rest(b []byte, at int) []byte {
+	if at < 0 || at > len(b) {
+		return nil
+	}
+	return b[at:]
+}
+
+// has says whether one of the texts stands at an offset.
+func has(b []byte, at int, texts ...string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return bytes.HasPrefix(rest(b, at), []byte(text)) })
+}
+
+func blank(b []byte) {
+	for i := range b {
+		b[i] = ' '
+	}
+}
+
+// erasers has the beginning of each kind of metadata. An eraser says whether it has found a location.
+var erasers = []struct {
+	beginning string
+	erase     func(b []byte, at int) bool
+}{
+	{"II*\x00", eraseGPS},
+	{"MM\x00*", eraseGPS},
+	{xmpBeginning, eraseXMP},
+	{"8BIM\x04\x04", eraseResource},
+	{"\x1c\x02\x00\x00\x02", eraseIPTC},
+	{"moov", eraseInMovie},
+}
+
+func eraseMetadata(b []byte) (found bool) {
+	for _, e := range erasers {
+		for at, n := 0, 0; n < maxParts; n++ {
+			i := bytes.Index(b[at:], []byte(e.beginning))
+			if i < 0 {
+				break
+			}
+			found = e.erase(b, at+i) || found
+			at += i + 1
+		}
+	}
+	return found
+}
+
+// eraseInPNG also blanks the copies that ImageMagick makes of metadata: a text for each tag, and compressed profiles.
+func eraseInPNG(b []byte) (found bool) {
+	const raw = "Raw profile type "
+	var copies [][]byte
+	seal := func(chunk []byte) { bigEndian.PutUint32(chunk[len(chunk):len(chunk)+4], crc32.ChecksumIEEE(chunk)) }
+	for b = rest(b, 8); len(b) >= 12 && int64(bigEndian.Uint32(b)) <= int64(len(b)-12); {
+		chunk := b[4 : 8+bigEndian.Uint32(b)] // its type and data, which the checksum follows
+		b = b[len(chunk)+8:]
+		isText := has(chunk, 0, "tEXt", "zTXt", "iTXt")
+		if has(chunk, 0, "eXIf", "iTXt", "tEXt") && eraseMetadata(chunk[4:]) {
+			found = true
+			seal(chunk)
+		}
+		if isText && has(chunk, 4, "exif:GPS", raw+"exif", raw+"APP1", raw+"iptc", raw+"8bim", raw+"xmp") {
+			found = found || has(chunk, 4, "exif:GPS")
+			copies = append(copies, chunk)
+		}
+	}
+	if !found {
+		return false
+	}
+	for _, chunk := range copies {
+		clear(chunk)
+		copy(chunk, "skIp") // a private type, which readers pass over
+		seal(chunk)
+	}
+	return true
+}

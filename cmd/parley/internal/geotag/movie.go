@@ -1,0 +1,106 @@
+package geotag
+
+import (
+	"bytes"
+	"io"
+)
+
+// MP4 and QuickTime are trees of boxes (ISO/IEC 14496-12). Android writes the box ©xyz, and Apple an item with a key
+// of its own.
+
+const positionBox = "\xa9xyz"
+
+// box begins with its size and its name.
+type box []byte
+
+func (b box) name() string    { return string(b[4:8]) }
+func (b box) content() []byte { return b[8:] }
+
+// boxesIn ends at the first one that is malformed.
+func boxesIn(b []byte) (list []box) {
+	for len(b) >= 8 && len(list) < maxParts {
+		size := int64(bigEndian.Uint32(b))
+		if size < 8 || size > int64(len(b)) {
+			break
+		}
+		list, b = append(list, b[:size]), b[size:]
+	}
+	return list
+}
+
+// metadataOfMovie finds the boxes that can have metadata. They may stand behind gigabytes of video.
+func metadataOfMovie(file *io.SectionReader) (spans []span, _ error) {
+	for at, n := int64(0), 0; at+16 <= file.Size() && n < maxParts; n++ {
+		head, err := read(file, span{at, 16})
+		if err != nil {
+			return nil, err
+		}
+		size, left := int64(bigEndian.Uint32(head)), file.Size()-at
+		switch size {
+		case 0:
+			size = left
+		case 1:
+			size = int64(bigEndian.Uint64(head[8:]))
+		}
+		size = min(size, left)
+		if size < 8 {
+			break
+		}
+		if has(head, 4, "moov", "uuid") {
+			spans = append(spans, span{at, size})
+		}
+		at += size
+	}
+	return spans, nil
+}
+
+func eraseInMovie(b []byte, at int) bool {
+	boxes := boxesIn(rest(b, at-4))
+	return len(boxes) > 0 && eraseInBox(boxes[0], 0)
+}
+
+func eraseInBox(b box, depth int) (found bool) {
+	switch {
+	case b.name() == "meta":
+		return eraseItems(b.content())
+	case has(b, 4, positionBox, "loci"):
+		clear(b.content())
+		copy(b[4:], "free")
+		return true
+	case has(b, 4, "moov", "trak", "udta") && depth < 4:
+		for _, inner := range boxesIn(b.content()) {
+			found = eraseInBox(inner, depth+1) || found
+		}
+	}
+	return found
+}
+
+// eraseItems blanks the items of a meta box that tell a place, and renames their keys.
+func eraseItems(meta []byte) (found bool) {
+	var keys, items []box
+	for _, b := range boxesIn(bytes.TrimPrefix(meta, make([]byte, 4))) { // only MP4 has a version first
+		switch b.name() {
+		case "keys":
+			keys = boxesIn(rest(b.content(), 8))
+		case "ilst":
+			items = boxesIn(b.content())
+		}
+	}
+	isPlace := map[string]bool{positionBox: true} // other items have their key's number as their name
+	for i, key := range keys {
+		if at := bytes.Index(key, []byte("location")); at >= 0 {
+			copy(key[at:], "withheld")
+			isPlace[string(bigEndian.AppendUint32(nil, uint32(i+1)))] = true
+		}
+	}
+	for _, item := range items {
+		for _, data := range boxesIn(item.content()) {
+			value := rest(data.content(), 8)
+			if isPlace[item.name()] && data.name() == "data" && len(bytes.TrimSpace(value)) > 0 {
+				blank(value)
+				found = true
+			}
+		}
+	}
+	return found
+}

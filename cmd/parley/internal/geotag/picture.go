@@ -1,0 +1,126 @@
+package geotag
+
+import (
+	"bytes"
+	"encoding/binary"
+	"regexp"
+	"slices"
+)
+
+// Exif (CIPA DC-008) is a TIFF file, whose first directory points to one for GPS.
+
+const (
+	gpsPointer = 0x8825
+	lastGPSTag = 31
+	entryBytes = 12
+)
+
+var bytesOfType = map[uint16]int64{1: 1, 2: 1, 3: 2, 4: 4, 5: 8, 6: 1, 7: 1, 8: 2, 9: 4, 10: 8, 11: 4, 12: 8}
+
+type entry struct {
+	tag, kind    uint16
+	count, value int64
+}
+
+func directory(tiff []byte, order binary.ByteOrder, start int64) (list []entry) {
+	if start < 8 || start+2 > int64(len(tiff)) {
+		return nil
+	}
+	n := int(order.Uint16(tiff[start:]))
+	for b := tiff[start+2:]; len(list) < n && len(b) >= entryBytes; b = b[entryBytes:] {
+		count, value := int64(order.Uint32(b[4:])), int64(order.Uint32(b[8:]))
+		list = append(list, entry{order.Uint16(b), order.Uint16(b[2:]), count, value})
+	}
+	return list
+}
+
+// eraseGPS leaves an empty directory.
+func eraseGPS(b []byte, at int) bool {
+	if has(b, at-10, "\xff\xe1") { // a segment of a JPEG: no wrong offset may reach beyond it
+		b = b[:min(len(b), at-8+int(bigEndian.Uint16(b[at-8:])))]
+	}
+	tiff := rest(b, at)
+	if len(tiff) < 8 {
+		return false
+	}
+	var order binary.ByteOrder = bigEndian
+	if tiff[0] == 'I' {
+		order = binary.LittleEndian
+	}
+	first := directory(tiff, order, int64(order.Uint32(tiff[4:])))
+	i := slices.IndexFunc(first, func(e entry) bool {
+		return e.tag == gpsPointer && (e.kind == 4 || e.kind == 13) && e.count == 1
+	})
+	if i < 0 {
+		return false
+	}
+	entries := directory(tiff, order, first[i].value)
+	if !slices.ContainsFunc(entries, func(e entry) bool { return e.tag > 0 && e.tag <= lastGPSTag }) {
+		return false // tag 0 is only a version
+	}
+	for _, e := range entries {
+		if size, end := bytesOfType[e.kind]*e.count, int64(len(tiff)); size > 4 && size <= 4096 && e.value >= 8 {
+			clear(tiff[min(e.value, end):min(e.value+size, end)])
+		}
+	}
+	clear(tiff[first[i].value:][:2+entryBytes*len(entries)])
+	return true
+}
+
+// XMP is XML, so spaces can take the place of a property.
+
+const (
+	xmpBeginning = "<rdf:RDF"
+	maxXMP       = 1 << 20
+	placeName    = `[\w-]{1,32}:(?:GPS\w*|Gps\w*|Latitude|Longt?itude|\w{0,16}Altitude|` +
+		`City|State|Country\w*|Location\w*|Sublocation)`
+)
+
+var (
+	placeAttribute = regexp.MustCompile(`\s` + placeName + `\s*=\s*(?:"[^"]*"|'[^']*')`)
+	placeElement   = regexp.MustCompile(`<(` + placeName + `)(?:\s|\s[^>]*[^>/])?>`)
+)
+
+func eraseXMP(b []byte, at int) (found bool) {
+	text := b[at+1 : min(len(b), at+maxXMP)]
+	text, _, _ = bytes.Cut(text, []byte(xmpBeginning)) // the next packet gets its own call
+	text, _, _ = bytes.Cut(text, []byte("</rdf:RDF>"))
+	erase := func(property []byte) {
+		// A JPEG may cut XMP into segments. Their headers have these bytes, and must stay.
+		if !slices.Contains(property, 0) && !slices.Contains(property, 0xff) {
+			blank(property)
+			found = true
+		}
+	}
+	for _, m := range placeElement.FindAllSubmatchIndex(text, maxParts) {
+		end := "</" + string(text[m[2]:m[3]]) + ">"
+		if i := bytes.Index(text[m[1]:], []byte(end)); i >= 0 {
+			erase(text[m[0] : m[1]+i+len(end)])
+		}
+	}
+	for _, attribute := range placeAttribute.FindAll(text, -1) {
+		erase(attribute)
+	}
+	return found
+}
+
+// IPTC is a list of numbered texts, in a resource of Photoshop's or in a TIFF file.
+
+var iptcPlaces = []byte{26, 27, 90, 92, 95, 100, 101}
+
+// eraseResource skips a resource's header, which has a name of even length.
+func eraseResource(b []byte, at int) bool {
+	return at+6 < len(b) && eraseIPTC(b, at+6+(int(b[at+6])+2)&^1+4)
+}
+
+func eraseIPTC(b []byte, at int) (found bool) {
+	for b = rest(b, at); len(b) >= 5 && b[0] == 0x1c && b[3] < 0x80; {
+		text := b[5:min(len(b), 5+int(bigEndian.Uint16(b[3:])))]
+		if b[1] == 2 && slices.Contains(iptcPlaces, b[2]) && len(bytes.TrimSpace(text)) > 0 {
+			blank(text)
+			found = true
+		}
+		b = b[5+len(text):]
+	}
+	return found
+}
