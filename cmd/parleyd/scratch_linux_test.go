@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -21,6 +22,23 @@ func nothingIn(t *testing.T, dir string) {
 	t.Helper()
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("in %s there is %v %v", dir, left, err)
+	}
+}
+
+// A scratch folder with as much room as the error names is large enough.
+func TestScratchFigureIsEnough(t *testing.T) {
+	tier.Nightly(t, "disks")
+	dir, file := found(t, 1).dirs[0], filepath.Join(t.TempDir(), "b")
+	for _, args := range [][]string{
+		{"backup", "create", file, "--data", dir}, {"backup", "verify", file}, {"verify", "--deep", "--data", dir},
+	} {
+		_, _, said := outcome(t, append(args, "--scratch", proctest.SmallDisk(t, "64k"))...)
+		_, figure, _ := strings.Cut(said, "about ")
+		var mib float64
+		if _, err := fmt.Sscanf(figure, "%f MiB are needed", &mib); err != nil {
+			t.Fatalf("%v: %s", args, said)
+		}
+		says(t, cli.ExitOK, "", append(args, "--scratch", proctest.SmallDisk(t, fmt.Sprintf("%.0fk", mib*1024)))...)
 	}
 }
 

@@ -106,7 +106,7 @@ func (r *refresher) tend(m *Machine, now time.Duration, out *Output) {
 	p := m.chat.Provider()
 	r.version, r.lookAt = p.Version, now+retryPause(p)
 	r.findDue(m)
-	mayAsk := m.raft.Transferring() == 0 && !m.room.full // or the answer could not be committed
+	mayAsk := m.raft.Transferring() == 0 && (!m.room.full || m.usesReserve()) // or the answer could not be committed
 	if mayAsk && m.cfg.CompareRenewals {
 		r.inquire(m)
 	}

@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -105,6 +106,8 @@ func (k *Checks) statusAgrees(step view.Step) {
 		k.fail(ofLiveness, "n%d says that it resigns: %t; it was asked to: %t", s.ID, st.Resigning, f.resigning)
 	case st.Short != f.short || st.Full != f.full:
 		k.fail(ofLatency, "n%d says that it is short of space: %t, full: %t; by what its shell has told it, %t and %t", s.ID, st.Short, st.Full, f.short, f.full)
+	case slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) && !(f.full && SoleVoter(s.InForce(), s.ID)):
+		k.fail(ofLatency, "n%d asks for its ballast, which is for an only voter whose disk is full", s.ID)
 	case s.Machine.Raft().Starved() && !f.full && !f.condemned:
 		k.fail(ofLatency, "n%d says that it has no room for the leader's entries, and its disk is not full", s.ID)
 	case st.Crowded && st.Applied <= st.Durable+mostBatches:

@@ -213,6 +213,8 @@ func Note(n replica.Note) string {
 		return fmt.Sprintf("a snapshot at %d goes to %v", n.Index, n.Peer)
 	case replica.SnapshotInstalled:
 		return fmt.Sprintf("the snapshot at %d is installed", n.Index)
+	case replica.BallastWanted:
+		return "asks for some of its ballast"
 	case replica.LogCompacted:
 		return fmt.Sprintf("the log is cut up to %d", n.Index)
 	}

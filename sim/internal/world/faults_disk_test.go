@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
@@ -389,6 +390,28 @@ func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 		}
 		if beyond != (w.stats.Marks[coverage.BeyondExcused] > 0) || beyond == (w.stats.Marks[coverage.DamageForbidden] > 0) {
 			t.Errorf("beyond: %t: marks %v", beyond, w.stats.Marks)
+		}
+	}
+}
+
+// The only voter takes an operator's command on a full disk, in the room of its ballast.
+func TestOnlyVoterUsesItsBallast(t *testing.T) {
+	for seed := range uint64(8) {
+		w := underWay(t, seed, func(p *plan.Plan) { p.Voters = 1 })
+		s := w.leader()
+		w.strike(plan.Fault{ID: 1, Kind: plan.NoSpace, On: s.Name, For: plan.Span(5 * time.Second), Arg: hardSpace - 1})
+		s.take(s.space())
+		before := s.Machine.Chat().OperatorSeq()
+		for id := range uint64(3) { // the first may only raise the feature level
+			s.Call(replica.Call{ID: 1<<40 + id, Query: replica.Operate{Command: chat.SetRole{Name: "nobody"}}})
+			w.run(w.now + 500*time.Millisecond)
+		}
+		if !s.Status.Full || s.released == 0 || s.Machine.Chat().OperatorSeq() == before {
+			t.Errorf("seed %d: full: %t, %d bytes released, at command %d", seed, s.Status.Full, s.released, s.Machine.Chat().OperatorSeq())
+		}
+		w.recover()
+		if w.failure != nil {
+			t.Errorf("seed %d: %v", seed, w.failure)
 		}
 	}
 }

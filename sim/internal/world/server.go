@@ -48,6 +48,7 @@ type Server struct {
 	held      []func()    // what waits for the end of a stall
 	dangers   dangers
 	restarts  replica.Restarts
+	released  int64         // bytes of its ballast, since the disk began to fill
 	looking   bool          // its shell watches the room on the disk …
 	looks     uint64        // … and has looked so often
 	had       []*disk.Image // what its disk held each time before it was rolled back
@@ -131,7 +132,7 @@ func (s *Server) start() {
 		return
 	}
 	if s.looking {
-		s.take(replica.Disk{Free: s.Disk.Trouble.Free()})
+		s.take(s.space())
 	}
 	if s.Up { // each of its first steps may be its last
 		s.take(replica.Tick{})
@@ -158,6 +159,7 @@ func (w *World) config(s *Server) replica.Config {
 	if !s.Older {
 		cfg.BusyDelay, cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.BusyDelay), time.Duration(w.Plan.Knobs.SlowSave)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = w.Plan.Knobs.Distant, w.Plan.Knobs.Distant
+		cfg.UseReserve = true
 		cfg.BroadcastBytes, cfg.TakeBursts = w.Plan.Knobs.BroadcastBytes, w.Plan.Knobs.TakeBursts
 	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production
@@ -235,6 +237,7 @@ func (s *Server) step(in replica.Input) {
 	w.trace.step(s)
 	w.tape.stepped(s, in, step.Was, applied)
 	s.noteInstalls(applied)
+	s.releaseBallast()
 	w.Checks.Output(step)
 	if s.Out.Fatal != "" {
 		s.stopFor(s.Out.Fatal)

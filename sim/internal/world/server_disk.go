@@ -2,6 +2,7 @@ package world
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"parley/core/replica"
@@ -330,7 +331,20 @@ func (s *Server) mendDisk() {
 const (
 	softSpace = 24 << 10 // bytes, as replica.Config has them: a save takes some hundred
 	hardSpace = 8 << 10
+	ballast   = softSpace
 )
+
+func (s *Server) space() replica.Disk {
+	return replica.Disk{Free: s.Disk.Trouble.Free() - s.released, Ballast: ballast - s.released, Released: s.released}
+}
+
+// releaseBallast gives up half of the ballast if the last step has asked for it. The machine hears of that at the next look.
+func (s *Server) releaseBallast() {
+	if s.released < ballast && slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) {
+		s.released += ballast / 2
+		s.Disk.Trouble.Room += ballast / 2
+	}
+}
 
 // fill leaves a disk with so much room, and those who write to it with no more for a while.
 func (w *World) fill(f plan.Fault) {
@@ -339,7 +353,7 @@ func (w *World) fill(f plan.Fault) {
 	t.Full, t.Room = t.Full+1, int(min(f.Arg, 1<<30))
 	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Full = max(0, t.Full-1) })
 	if !s.looking {
-		s.looking = true
+		s.looking, s.released = true, 0
 		s.lookLater()
 	}
 }
@@ -352,7 +366,7 @@ func (s *Server) lookLater() {
 			s.lookLater()
 		}
 		if s.Up {
-			s.take(replica.Disk{Free: s.Disk.Trouble.Free()})
+			s.take(s.space())
 		}
 	})
 }

@@ -84,7 +84,7 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
 	fl.BoolVar(&f.noSearch, "no-search", false, "keep no search index, and refuse searches")
 	fl.StringVar(&f.log, "log", "text", "the `FORMAT` of the server's log messages: text or json")
-	fl.Var(&f.ballast, "ballast", "disk space that the server reserves, so that it can start when the disk is full")
+	fl.Var(&f.ballast, "ballast", "disk space that the server reserves, so that it can start and erase when the disk is full")
 	fl.Var(&f.fileCache, "file-cache", "disk space for copies of files that are in the bucket")
 	fl.DurationVar(&f.fileGrace, "file-grace", 5*time.Minute, "how long the bytes of a file stay on disk after its message is erased")
 	fl.DurationVar(&f.purgeAfter, "purge-after", 2*time.Minute, "how long an erased text stays in the log, so that servers that are briefly away can catch up")
