@@ -21,6 +21,7 @@ func TestGoogleGetsTheDomainAsAHint(t *testing.T) {
 		{entraIssuer, "example.com", false, ""},
 	} {
 		f := start(t, row.issuer, Options{})
+		f.behave(behavior{})
 		f.Client.provider.Domains = strings.Fields(row.domains)
 		address, err := f.Address(t.Context(), "state", "challenge", row.fresh)
 		if u, _ := url.Parse(address); err != nil || u.Query().Get("hd") != row.want {
