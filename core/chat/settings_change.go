@@ -131,6 +131,9 @@ func (o *option) describe() Setting {
 	if last := len(o.words) - 1; last > 0 {
 		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
 		d.Allowed = strings.Join(o.words[:last], ", ") + " or " + o.words[last]
+	} else if o.period && o.unset != 0 {
+		d.Value = formatPeriod(cmp.Or(o.number.value(), o.unset))
+		d.Allowed = formatPeriod(o.number.min) + " to " + formatPeriod(o.number.max)
 	} else if o.period {
 		d.Value, d.Allowed = formatPeriod(o.number.value()), "off or "+formatPeriod(max(1, o.number.min))+" to "+formatPeriod(o.number.max)
 	} else if o.size {
@@ -159,7 +162,7 @@ func (o *option) set(value string) bool {
 	} else if o.size {
 		n, err = parseSize(value)
 	}
-	if o.words != nil || err != nil || n < o.number.min/o.unit && !(o.period && n == 0) || n > o.number.max/o.unit {
+	if o.words != nil || err != nil || n < o.number.min/o.unit && !(o.period && n == 0 && o.unset == 0) || n > o.number.max/o.unit {
 		return false
 	}
 	o.number.set(n * o.unit)

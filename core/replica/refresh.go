@@ -194,7 +194,7 @@ func (r *refresher) signedIn(m *Machine, c chat.Claims) chat.Claims {
 		r.renewWithinNs = within
 		r.lookAt = min(r.lookAt, m.now+time.Duration(within))
 	}
-	if m.chat.Level() < chat.Continuity {
+	if m.chat == nil || m.chat.Level() < chat.Continuity {
 		c.TokenLifeSec = 0
 	}
 	return c

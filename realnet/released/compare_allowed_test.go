@@ -41,6 +41,9 @@ var allowances = []struct {
 		{releases: "0.3", commands: "parleyd set, parley settings", is: `^edit (.*\n)+`},
 		{releases: "0.3", commands: "parleyd set", is: `,\{"name":"edit",[^]]*`},
 		{releases: "0.3", commands: "parley settings", is: `^.*"t":"setting","name":"edit",(.*\n)+`},
+		{releases: "0.4", commands: "parleyd set, parley settings", is: `^unconfirmed-max (.*\n)+`},
+		{releases: "0.4", commands: "parleyd set", is: `,\{"name":"unconfirmed-max",[^]]*`},
+		{releases: "0.4", commands: "parley settings", is: `^.*"t":"setting","name":"unconfirmed-max",(.*\n)+`},
 	}},
 	{"0.3 explains settings in plainer words, and its longer names widen the columns", []allowance{
 		{releases: "0.2", commands: "parleyd set", both: `("meaning":")[^"]+`, with: "$1"},
@@ -52,7 +55,7 @@ var allowances = []struct {
 		{releases: "0.1 0.2", commands: strangersStatus, is: `^versions, free disk, erasure and reasons are hid.*\n`},
 	}},
 	{"status has gained notes for the operator below its table", []allowance{
-		{releases: "0.1 0.2 0.3", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
+		{releases: "0.1 0.2 0.3 0.4", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
 		{releases: "0.1 0.2", commands: "parleyd status", is: `^no server makes backups; .*\n`},
 		{releases: "0.1", commands: "parleyd status", is: `^administrators: none can sign in, .*\n`},
 		{releases: "0.1", commands: "parleyd status", is: `^keys: n1 .*\n`},

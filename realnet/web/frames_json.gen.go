@@ -763,6 +763,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	b = append(appendText(append(b, `"tokenHolder":`...), m.GetTokenHolder()), ',')
 	b = append(strconv.AppendBool(append(b, `"linked":`...), m.GetLinked()), ',')
 	b = append(strconv.AppendBool(append(b, `"removed":`...), m.GetRemoved()), ',')
+	b = append(strconv.AppendBool(append(b, `"inDoubt":`...), m.GetInDoubt()), ',')
 	b = append(strconv.AppendBool(append(b, `"app":`...), m.GetApp()), ',')
 	b = append(strconv.AppendUint(append(b, `"passkeys":`...), uint64(m.GetPasskeys()), 10), ',')
 	b = append(appendText(append(b, `"passkeyHost":`...), m.GetPasskeyHost()), ',')

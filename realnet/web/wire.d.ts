@@ -1057,6 +1057,7 @@ declare namespace Received {
     tokenHolder: string;
     linked: boolean;
     removed: boolean;
+    inDoubt: boolean;
     app: boolean;
     passkeys: number;
     passkeyHost: string;

@@ -2499,6 +2499,7 @@ type Account struct {
 	TokenHolder   string                 `protobuf:"bytes,100,opt,name=token_holder,json=tokenHolder,proto3" json:"token_holder,omitempty"` // who got a bot's token; empty: it is not known
 	Linked        bool                   `protobuf:"varint,160,opt,name=linked,proto3" json:"linked,omitempty"`                             // it signs in through the provider
 	Removed       bool                   `protobuf:"varint,161,opt,name=removed,proto3" json:"removed,omitempty"`                           // the provider has ended its sign-in
+	InDoubt       bool                   `protobuf:"varint,162,opt,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`            // the last renewal of its company sign-in has failed
 	App           bool                   `protobuf:"varint,170,opt,name=app,proto3" json:"app,omitempty"`                                   // it has an authenticator app
 	Passkeys      uint32                 `protobuf:"varint,171,opt,name=passkeys,proto3" json:"passkeys,omitempty"`
 	PasskeyHost   string                 `protobuf:"bytes,172,opt,name=passkey_host,json=passkeyHost,proto3" json:"passkey_host,omitempty"`     // the name at which the newest one works
@@ -2645,6 +2646,13 @@ func (x *Account) GetLinked() bool {
 func (x *Account) GetRemoved() bool {
 	if x != nil {
 		return x.Removed
+	}
+	return false
+}
+
+func (x *Account) GetInDoubt() bool {
+	if x != nil {
+		return x.InDoubt
 	}
 	return false
 }
@@ -18745,7 +18753,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xa2\x04\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xbe\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -18763,7 +18771,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tunclaimed\x18\xa4\x02 \x01(\bR\tunclaimed\x12!\n" +
 	"\ftoken_holder\x18d \x01(\tR\vtokenHolder\x12\x17\n" +
 	"\x06linked\x18\xa0\x01 \x01(\bR\x06linked\x12\x19\n" +
-	"\aremoved\x18\xa1\x01 \x01(\bR\aremoved\x12\x11\n" +
+	"\aremoved\x18\xa1\x01 \x01(\bR\aremoved\x12\x1a\n" +
+	"\bin_doubt\x18\xa2\x01 \x01(\bR\ainDoubt\x12\x11\n" +
 	"\x03app\x18\xaa\x01 \x01(\bR\x03app\x12\x1b\n" +
 	"\bpasskeys\x18\xab\x01 \x01(\rR\bpasskeys\x12\"\n" +
 	"\fpasskey_host\x18\xac\x01 \x01(\tR\vpasskeyHost\x12$\n" +

@@ -132,6 +132,10 @@ func accessOf(a chat.Account) string {
 		return "unclaimed"
 	case a.Removed:
 		return "company sign-in ended by the provider"
+	case a.InDoubt:
+		return "company sign-in, in doubt"
+	case a.OutsideRules:
+		return "company sign-in outside the rules"
 	case a.Linked:
 		return "company sign-in"
 	}

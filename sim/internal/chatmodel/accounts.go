@@ -51,6 +51,8 @@ type Account struct {
 
 	noPassword past[bool] // it is claimed, and has no password
 	link       past[link]
+	tokens     []*refreshToken // oldest first
+	inDoubt    past[bool]
 	address    string                           // a company sign-in with this address claims it
 	factors    past[*Factors]                   // nil: it has none
 	grants     [chat.BySinglePassword + 1]grant // by way

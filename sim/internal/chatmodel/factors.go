@@ -202,6 +202,7 @@ func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
 	f := a.factorsAt(pos)
 	shown.OutsideRules = m.isLinked(a, pos) && !a.link.at(pos).matched && m.hasRules.at(pos)
 	shown.Linked, shown.Removed = m.isLinked(a, pos), m.isLinked(a, pos) && a.link.at(pos).removed
+	shown.InDoubt = a.inDoubt.at(pos)
 	shown.App, shown.Passkeys = f.App.ID != 0, len(f.Passkeys)
 	for _, key := range f.Passkeys {
 		shown.PasskeyHost = key.Passkey.Host

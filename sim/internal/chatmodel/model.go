@@ -158,6 +158,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	for _, a := range m.accounts {
 		a.online.set(e.Index, a.leaseHolder() != nil)
 		a.suspended.set(e.Index, a.Suspended && a.Lives())
+		a.inDoubt.set(e.Index, a.InDoubt())
 		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
 	}
 	m.compare(got)
@@ -216,7 +217,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Login:
 		return m.login(e, d, c)
 	case chat.SignIn, chat.Prove, chat.ApproveDevice, chat.CreateSinglePassword, chat.CreateRescue, chat.AddFactor, chat.RemoveFactor, chat.ResetFactors,
-		chat.SetProvider, chat.LinkProvider, chat.Unlink, chat.SetClaimAddress, chat.EndProviderSession, chat.Refreshed:
+		chat.SetProvider, chat.LinkProvider, chat.Unlink, chat.SetClaimAddress, chat.EndProviderSession, chat.Refreshed, chat.RefreshFailed:
 		return m.signInCommand(e, d, c)
 	case chat.MoveProvider:
 		return m.moveProvider(c)

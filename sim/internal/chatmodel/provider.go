@@ -18,7 +18,6 @@ const byProvider = "your company's sign-in"
 type link struct {
 	issuer, subject  string
 	matched, removed bool
-	token            uint64 // the entry that brought or last checked its refresh token; 0: it has none
 }
 
 // Provider returns the company's provider, or zero if none is set.
@@ -42,7 +41,7 @@ func (m *Model) Subject(a *Account) string {
 }
 
 // HasRefreshToken says that the leader has a refresh token with which it can ask the provider about the account.
-func (a *Account) HasRefreshToken() bool { return a.link.now().token != 0 && a.Lives() }
+func (a *Account) HasRefreshToken() bool { return len(a.tokens) > 0 && a.Lives() }
 
 func (m *Model) linkedTo(subject string) *Account {
 	return first(m.accounts, func(a *Account) bool { return m.Subject(a) == subject })
@@ -67,6 +66,8 @@ func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.R
 		return m.logOutAtProvider(c)
 	case chat.Refreshed:
 		return m.refreshed(c)
+	case chat.RefreshFailed:
+		return m.refreshFailed(c)
 	}
 	return r
 }
@@ -241,48 +242,6 @@ func (m *Model) unlink(a *Account) {
 	m.want.action = "unlinked " + a.Name
 }
 
-// confirmLink notes that the provider has accepted the person. With a token, refreshes that are under way count no more.
-func (m *Model) confirmLink(a *Account, c chat.Claims, token bool) {
-	l := a.link.now()
-	l.matched, l.removed, l.token = l.matched || c.Subject != "" && m.matches(c), false, max(l.token, when(token, m.at.Index))
-	a.link.set(m.at.Index, l)
-}
-
-func (m *Model) dropToken(a *Account, removed bool) {
-	l := a.link.now()
-	l.token, l.removed = 0, l.removed || removed
-	a.link.set(m.at.Index, l)
-}
-
-func (m *Model) refreshed(c chat.Refreshed) chat.Result {
-	a, why := m.Account(c.Account), "was removed there, or the session there has ended"
-	c.Claims.Subject = when(c.Version == m.provider.Version, c.Claims.Subject)
-	switch {
-	case !a.HasRefreshToken() || a.link.now().token != c.TokenVersion:
-		m.observer.Met(coverage.RefreshOvertaken)
-		return chat.Result{}
-	case c.Revoked:
-	case c.Claims.Subject != "" && m.refuseIdentity(a, c.Claims) != chat.OK:
-		why = "is no longer in an allowed domain or group"
-	default:
-		m.confirmLink(a, c.Claims, true)
-		return chat.Result{}
-	}
-	m.observer.Met(coverage.RemovedAtProvider)
-	m.dropToken(a, true)
-	m.endAllDevices(a, byProvider)
-	a.endGrants()
-	m.endInvitesOf(a)
-	m.endResets(a, true)
-	m.at.Date = cmp.Or(c.Date, m.at.Date)
-	if first(m.accounts, (*Account).isWarned) == nil {
-		return chat.Result{}
-	}
-	return m.tellAdministrators(fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+
-		"If %[1]s has left, hand over rooms, webhooks and bots with `parley user offboard %[1]s`, or under Administration in the page. "+
-		"Otherwise %[1]s can sign in again.", a.Name, why))
-}
-
 func (m *Model) logOutAtProvider(c chat.EndProviderSession) (r chat.Result) {
 	r.Code = m.refuseClaims(chat.Proof{Way: chat.ByProvider, Version: c.Version, Claims: chat.Claims{Subject: c.Subject + c.Session}})
 	ends := func(p proof) bool { return p.issuedAt <= c.IssuedAt && cmp.Or(c.Session, p.session) == p.session }
@@ -290,14 +249,11 @@ func (m *Model) logOutAtProvider(c chat.EndProviderSession) (r chat.Result) {
 		if !m.isLinked(a, Now) || cmp.Or(c.Subject, m.Subject(a)) != m.Subject(a) {
 			continue
 		}
-		for _, d := range filter(a.Devices, func(d *Device) bool { return ends(d.proof) }) {
-			m.observer.Met(coverage.ProviderLogout)
-			r.Discarded += when(!d.fenced.now(), uint64(1))
-			m.endDevice(d, byProvider)
+		if c.Session != "" && m.Level() >= chat.Continuity {
+			m.logOutToken(a, ends)
 		}
-		for _, way := range []chat.Way{chat.ByApproval, chat.BySinglePassword} {
-			a.grants[way] = when(!ends(a.grants[way].proof), a.grants[way])
-		}
+		r.Discarded += m.endSignIns(a, ends)
+		m.metIf(r.Discarded > 0, coverage.ProviderLogout)
 	}
 	return r
 }

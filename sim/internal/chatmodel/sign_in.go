@@ -178,7 +178,7 @@ func (m *Model) spendProof(a *Account, p chat.Proof) {
 	case isFactor(p.Way):
 		m.spendFactor(a, p)
 	case p.Way == chat.ByProvider:
-		m.confirmLink(a, p.Claims, p.Claims.RefreshToken != "")
+		m.signedInAtProvider(a, p)
 	default:
 		a.grants[p.Way] = grant{}
 	}
@@ -275,7 +275,8 @@ func (m *Model) refuseHolder(e *Entry, d *Device) chat.Code {
 }
 
 func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
-	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.refuseUnproved(d), when(hash == chat.InviteHash{}, chat.BadProof))
+	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.refuseUnproved(d), when(d.Account.InDoubt(), chat.ProofNeeded),
+		when(hash == chat.InviteHash{}, chat.BadProof))
 	if code == chat.OK {
 		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + freshFor}
 	}
@@ -288,5 +289,6 @@ func (m *Model) setCredential(a *Account, password bool) {
 	a.unclaimed.set(m.at.Index, false)
 	a.noPassword.set(m.at.Index, !password)
 	a.link.set(m.at.Index, link{})
+	a.tokens = nil
 	clear(a.grants[:])
 }

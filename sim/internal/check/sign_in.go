@@ -27,7 +27,7 @@ func signInChecker() Checker {
 		Demand: "no way in is weaker than the account demands, a proof works once, a removal at the provider ends all devices, and an outage none",
 		Begin: func(k *Checks) Hooks {
 			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{}, spent: map[string]raft.Index{},
-				replaced: map[string]raft.Term{}}
+				replaced: map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
 			k.signIn = s
 			return Hooks{Applied: s.applied, Stepped: s.stepped}
 		},
@@ -57,9 +57,9 @@ type permit struct {
 // credentials are what an account has beside its password.
 type credentials struct {
 	issuer, subject string
-	address         string        // that may claim it
-	grant           *proofs.Grant // whose refresh token the cluster has; nil: none
-	admitted        bool          // by a rule of the provider, so it must stay within the rules
+	address         string     // that may claim it
+	signedIn        raft.Index // at the provider, last
+	admitted        bool       // by a rule of the provider, so it must stay within the rules
 
 	factors  []factor
 	recovery string
@@ -79,6 +79,7 @@ type signInCheck struct {
 	proved   map[session.DeviceID]permit
 	spent    map[string]raft.Index // proofs, with the entries that have used them
 
+	tokens    map[uint64]*heldToken // by the entry that brought one, or the last answer about it
 	exchanges []exchange
 	refreshes []*refresh
 	replaced  map[string]raft.Term // refresh tokens, with the term that has committed their replacement
@@ -157,9 +158,7 @@ func (s *signInCheck) applied(a Applied) {
 	case chat.ResetFactors:
 		s.of(uid).factors, s.of(uid).recovery = nil, ""
 	case chat.Unlink:
-		s.of(uid).issuer, s.of(uid).grant = "", nil
-	case chat.Suspend, chat.Offboard:
-		s.of(uid).grant = nil
+		s.of(uid).issuer = ""
 	case chat.CreateRescue:
 		s.of(uid).permits[chat.ByRescue] = permit{rescued, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
 	case chat.SetClaimAddress:
@@ -172,7 +171,10 @@ func (s *signInCheck) applied(a Applied) {
 		s.provider.Epoch = cmd.Epoch
 	case chat.Refreshed:
 		s.refreshed(cmd, a.Outcome)
+	case chat.RefreshFailed:
+		s.refreshFailed(cmd, a.Outcome)
 	}
+	s.noteLoneAccount()
 }
 
 func (s *signInCheck) gotPassword(c *credentials) {
@@ -212,6 +214,9 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 		s.entered(d, cmd, p)
 	}
 	switch cmd.(type) {
+	case chat.ApproveDevice, chat.CreateSinglePassword:
+		t := s.newestToken(s.k.Ledger.Model.Account(d.UID))
+		s.demand(t == nil || s.doubtOf(t) == 0, "an account in doubt approves a device")
 	case chat.Passwd, chat.UseReset:
 		s.gotPassword(c)
 	}

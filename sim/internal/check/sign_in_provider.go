@@ -1,18 +1,16 @@
 package check
 
 import (
-	"fmt"
 	"slices"
 
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	lin "parley/linearizability"
 	"parley/sim/internal/proofs"
 	"parley/sim/internal/view"
 )
 
-// More of the checker "sign-in": who is linked and admitted, removals and outages, and the leader's requests to the provider.
+// More of the checker "sign-in": who is linked and admitted, and the leader's requests to the provider.
 
 // exchange is a call whose authorization code a leader has sent to the provider.
 type exchange struct {
@@ -32,10 +30,6 @@ type refresh struct {
 func (s *signInCheck) setProvider(p chat.Provider) {
 	if p.Issuer == s.provider.Issuer && p.ClientID == s.provider.ClientID {
 		p.Epoch = s.provider.Epoch
-	} else {
-		for _, a := range s.k.Ledger.Model.Accounts() {
-			s.of(a.UID).grant = nil
-		}
 	}
 	s.provider = p
 }
@@ -100,40 +94,10 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	s.demand(!c.admitted || !s.excludes(g.Told[0]), "somebody signs in who has left the allowed domains and groups")
 	s.spend("an authorization code", g.Session)
 	c.admitted = c.admitted || s.admits(g.Told[0])
+	c.signedIn = s.entry.Index
 	if g.Told[0].RefreshToken != "" {
-		c.grant = g
+		s.hold(g, c, g.Told[0])
 	}
-}
-
-// refreshed demands that only the provider's word about an account's newest sign-in ends its devices, and then all of them.
-func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
-	c, l := s.of(cmd.Account), &s.k.Ledger
-	if c.grant != nil && cmd.Claims.RefreshToken != "" {
-		if i := slices.IndexFunc(c.grant.Told, func(told chat.Claims) bool { return told.RefreshToken == cmd.Claims.RefreshToken }); i > 0 {
-			s.replaced[c.grant.Told[i-1].RefreshToken] = s.entry.Term
-		}
-	}
-	if len(out.Closed) == 0 {
-		return
-	}
-	s.demand(c.grant != nil && (c.grant.Denied || slices.ContainsFunc(c.grant.Told, s.excludes)), "devices end although the provider has not refused the newest sign-in")
-	s.demand(len(out.Closed) == len(l.Open(cmd.Account)), "somebody who is removed at the provider keeps a device")
-	c.permits[chat.ByApproval], c.permits[chat.BySinglePassword] = permit{}, permit{}
-	call := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: l.Model.Account(cmd.Account).Name, Dev: lin.Operator, Dseq: importedFrom + uint64(s.entry.Index)}
-	s.k.operated = append(s.k.operated, OperatorCommand{Call: call, At: s.entry.Index})
-}
-
-// StillSignedIn names somebody who has a device although the provider would refuse the next refresh, or nobody.
-func (k *Checks) StillSignedIn() string {
-	s := k.signIn
-	for _, a := range k.Ledger.Model.Accounts() {
-		c := s.of(a.UID)
-		if g := c.grant; g != nil && s.provider.Epoch == k.w.Epoch() && (g.Revoked || c.admitted && s.excludes(g.Person.Claims())) &&
-			a.HasRefreshToken() && len(k.Ledger.Open(a.UID)) > 0 {
-			return fmt.Sprintf("somebody who is removed at the provider stays signed in\nit is %q", a.Name)
-		}
-	}
-	return ""
 }
 
 // stepped demands that a leader spends no code or token twice, because the provider would then end that sign-in. Only a change of

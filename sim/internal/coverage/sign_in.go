@@ -20,6 +20,9 @@ const (
 	LinkedByInvite     plan.Mark = "account linked by a personal invite"
 	ClaimedByAddress   plan.Mark = "imported account claimed by its address"
 	RemovedAtProvider  plan.Mark = "sign-in ended by a refresh"
+	RefusalWithdrawn   plan.Mark = "refused token renewed after all"
+	SpareTookOver      plan.Mark = "newest of several refresh tokens ended"
+	DoubtTooLong       plan.Mark = "sign-in ended by unconfirmed-max"
 	RefreshOvertaken   plan.Mark = "refresh overtaken by a sign-in or a change"
 	ProviderLogout     plan.Mark = "device ended by a logout at the provider"
 	SessionTooOld      plan.Mark = "device ended by a time limit for sessions"
@@ -29,5 +32,6 @@ const (
 func SignInMarks() []plan.Mark {
 	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued, JoinedByProvider, LinkedByInvite,
 		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved,
+		RefusalWithdrawn, SpareTookOver, DoubtTooLong,
 		ClaimedByAddress, RemovedAtProvider, RefreshOvertaken, ProviderLogout, SessionTooOld, LeaverRefused}
 }

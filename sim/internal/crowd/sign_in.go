@@ -22,6 +22,10 @@ type SignInCluster interface {
 	Position() (epoch, index uint64)
 	// CutOffProvider has requests time out for a while. With loses, the provider acts on them first.
 	CutOffProvider(d time.Duration, loses bool)
+	// RefuseAllTokens has the provider refuse good refresh tokens too, from now on for so long.
+	RefuseAllTokens(d time.Duration, with chat.TokenFailure)
+	// Await lets the world run until done says so, or the time is over.
+	Await(most time.Duration, done func() bool)
 	// Give hands orders to the leader, and does not wait.
 	Give(...Order)
 	// Interrupt gives orders, and waits until the leader's shell has checked a proof or a refresh token. Then it calls meanwhile or,
@@ -48,7 +52,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	c.setProvider()
 	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.guessCodes,
 		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore, c.letTimePass, c.overtakeProof,
-		c.returnAfterLeaving, c.moveProvider,
+		c.returnAfterLeaving, c.moveProvider, c.sufferRefusals, c.endNewestSession,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
 	for ; c.left > 0 && !cluster.Over(); c.left-- {
 		name := c.somebody()
@@ -60,6 +64,8 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	if allRules && !cluster.Over() {
 		c.replaceAdministrator()
+		c.sufferRefusals(c.somebody())
+		c.endNewestSession(c.somebody())
 		c.returnAfterLeaving(c.somebody())
 	}
 	cluster.SettleSignIns()

@@ -1,6 +1,7 @@
 package proofs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,16 +19,21 @@ const (
 // Provider is the company's OpenID Connect provider, under any issuer. It is as strict as real ones can be: a code or a rotated
 // refresh token that comes a second time revokes its grant.
 type Provider struct {
-	people []*Person
-	grants []*Grant
+	people   []*Person
+	grants   []*Grant
+	renewals int // that have worked
 }
 
 // Person is an account at the provider.
 type Person struct {
 	Subject, Name  string
-	Unverified     bool // the address
-	Outsider       bool // is neither in Domain nor in Group
-	NoRefreshToken bool // further sign-ins get none
+	Unverified     bool   // the address
+	Outsider       bool   // is neither in Domain nor in Group
+	NoRefreshToken bool   // further sign-ins get none
+	OneSession     bool   // all sign-ins belong to one session, so the cluster keeps one token
+	TokenLifeSec   uint64 // that answers announce
+
+	Refusal chat.TokenFailure // how the provider refuses their dead tokens; 0: with invalid_grant
 }
 
 // Grant is one sign-in at the provider, with its authorization code and its refresh tokens.
@@ -37,10 +43,13 @@ type Grant struct {
 	Session  string
 	IssuedAt int64
 	Revoked  bool
-	Denied   bool          // a refresh was answered with invalid_grant
+	Denied   bool          // a refresh was refused, and rightly so
 	Told     []chat.Claims // to servers: first for the code, then for each refresh
 
 	OldSession bool // the person was not asked to sign in again
+
+	// Outages tells apart those in which its token was wrongly refused: each has the number of renewals that had worked before.
+	Outages []int
 
 	token string // the refresh token that works
 }
@@ -80,18 +89,23 @@ func (g *Grant) Exchange(issuer string) chat.Proof {
 	return chat.Proof{Claims: g.tell(!g.Person.NoRefreshToken)}
 }
 
-// Refresh redeems a refresh token. Two grants in three rotate theirs.
-func (p *Provider) Refresh(token string) replica.RefreshDone {
+// Refresh redeems a refresh token. Two grants in three rotate theirs. Unless outage is 0, every token is refused so.
+func (p *Provider) Refresh(token string, outage chat.TokenFailure) replica.RefreshDone {
 	i := slices.IndexFunc(p.grants, func(g *Grant) bool { return strings.HasPrefix(token, g.Session+".") })
 	if i < 0 {
 		return replica.RefreshDone{Revoked: true}
 	}
-	g := p.grants[i]
-	if g.Revoked || g.token != token {
+	switch g := p.grants[i]; {
+	case g.Revoked || g.token != token:
 		g.Revoked, g.Denied = true, true
-		return replica.RefreshDone{Revoked: true}
+		return replica.RefreshDone{Failure: cmp.Or(outage, g.Person.Refusal, chat.TokenInvalid), Trouble: "it is dead"}
+	case outage != 0:
+		g.Outages = slices.Compact(append(g.Outages, p.renewals))
+		return replica.RefreshDone{Failure: outage, Trouble: "it is wrongly refused"}
+	default:
+		p.renewals++
+		return replica.RefreshDone{Claims: g.tell(i%3 != 0)}
 	}
-	return replica.RefreshDone{Claims: g.tell(i%3 != 0)}
 }
 
 // Claims are what the provider would say of the person now.
@@ -110,7 +124,10 @@ func (who *Person) Claims() chat.Claims {
 func (g *Grant) tell(newToken bool) chat.Claims {
 	c := g.Person.Claims()
 	c.OldSession = g.OldSession
-	c.Session, c.IssuedAt = g.Session, g.IssuedAt
+	c.Session, c.IssuedAt, c.TokenLifeSec = g.Session, g.IssuedAt, g.Person.TokenLifeSec
+	if g.Person.OneSession {
+		c.Session = g.Person.Subject
+	}
 	if newToken {
 		g.token = fmt.Sprint(g.Session, ".", len(g.Told))
 		c.RefreshToken = g.token

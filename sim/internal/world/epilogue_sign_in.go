@@ -28,6 +28,12 @@ func (c signInCluster) Position() (epoch, index uint64) {
 	return c.w.epoch, uint64(len(c.w.Checks.Log))
 }
 
+func (c signInCluster) RefuseAllTokens(d time.Duration, with chat.TokenFailure) {
+	c.w.refuseAllTokens(d, with)
+}
+
+func (c signInCluster) Await(most time.Duration, done func() bool) { c.w.runUntil(most, done) }
+
 func (c signInCluster) CutOffProvider(d time.Duration, loses bool) { c.w.cutOffProvider(d, loses) }
 
 func (c signInCluster) SettleSignIns() { c.w.settleSignIns() }

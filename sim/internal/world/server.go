@@ -160,6 +160,8 @@ func (w *World) config(s *Server) replica.Config {
 		cfg.BusyDelay, cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.BusyDelay), time.Duration(w.Plan.Knobs.SlowSave)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = w.Plan.Knobs.Distant, w.Plan.Knobs.Distant
 		cfg.UseReserve = true
+		cfg.CheckResetLinks = true
+		cfg.CompareRenewals = true
 		cfg.BroadcastBytes, cfg.TakeBursts = w.Plan.Knobs.BroadcastBytes, w.Plan.Knobs.TakeBursts
 	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production

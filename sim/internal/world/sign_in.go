@@ -20,7 +20,11 @@ import (
 // providerAway has requests to the provider time out. With an odd Arg it acts on them first, so only its answers are lost.
 const providerAway plan.FaultKind = "provider-away"
 
+// providerRefuses has the provider refuse every refresh token: with invalid_grant if Arg is odd, or else with another error.
+const providerRefuses plan.FaultKind = "provider-refuses"
+
 const (
+	wronglyRefused plan.Mark = "refresh token refused in an outage"
 	codeExchanged  plan.Mark = "authorization code exchanged"
 	codeSpent      plan.Mark = "authorization code comes again after its exchange"
 	tokenRotated   plan.Mark = "refresh token rotated"
@@ -32,12 +36,18 @@ type signIns struct {
 	awayUntil time.Duration
 	loses     bool   // answers, and not requests
 	checked   uint64 // proofs and refresh tokens that shells have looked at
+
+	refusesUntil time.Duration
+	refusal      chat.TokenFailure
 }
 
 // ProviderFaults is the feature of a company's provider that fails.
 func ProviderFaults() Feature {
-	return Feature{Name: "provider faults", Marks: []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent}, Faults: []FaultType{
+	return Feature{Name: "provider faults", Marks: []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent, wronglyRefused}, Faults: []FaultType{
 		{plan.FaultSpec{Kind: providerAway, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) { w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1) }},
+		{plan.FaultSpec{Kind: providerRefuses, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) {
+			w.refuseAllTokens(time.Duration(f.For), chat.TokenRefused+chat.TokenFailure(f.Arg%2))
+		}},
 	}}
 }
 
@@ -47,7 +57,11 @@ func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
 		p.Faults = append(p.Faults, plan.Fault{Kind: providerAway, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
 			For: plan.Span(r.Between(100*time.Millisecond, 2*time.Second)), Arg: uint64(r.UpTo(3))})
 	}
-	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, coverage.FactorUsed)
+	for range r.UpTo(3) {
+		p.Faults = append(p.Faults, plan.Fault{Kind: providerRefuses, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
+			For: plan.Span(r.Between(500*time.Millisecond, 5*time.Second)), Arg: uint64(r.UpTo(2))})
+	}
+	aimAtLeader(p, r, codeExchanged, codeExchanged, tokenRotated, wronglyRefused, coverage.FactorUsed)
 }
 
 // Provider returns the company's identity provider.
@@ -55,6 +69,10 @@ func (w *World) Provider() *proofs.Provider { return &w.signIns.provider }
 
 func (w *World) cutOffProvider(d time.Duration, loses bool) {
 	w.signIns.awayUntil, w.signIns.loses = w.now+d, loses
+}
+
+func (w *World) refuseAllTokens(d time.Duration, with chat.TokenFailure) {
+	w.signIns.refusesUntil, w.signIns.refusal = w.now+d, with
 }
 
 // askProvider makes a request, and gives the replica the answer, or else the news of a time-out. A request outlives its server.
@@ -95,7 +113,12 @@ func (s *Server) checkProofs(out *replica.Output) {
 	}
 	for _, ask := range out.Refreshes {
 		s.askProvider(replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}, func() replica.Input {
-			done := w.Provider().Refresh(ask.Token)
+			var outage chat.TokenFailure
+			if w.now < w.signIns.refusesUntil {
+				outage = w.signIns.refusal
+				w.Mark(wronglyRefused, s.Name)
+			}
+			done := w.Provider().Refresh(ask.Token, outage)
 			done.ID, done.Date = ask.ID, s.date()
 			w.MarkIf(done.Claims.RefreshToken != "", tokenRotated, s.Name)
 			return done
@@ -141,9 +164,12 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	return proofs.Next(a, way, pos, 0)
 }
 
-// PersonOf is who a client's account is at the provider.
+// PersonOf is who a client's account is at the provider. They have one session there, because the judge has no rule
+// for an entry that ends only some devices.
 func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
-	return w.Provider().Person(fmt.Sprint("p", a.UID))
+	who := w.Provider().Person(fmt.Sprint("p", a.UID))
+	who.OneSession, who.Refusal = true, chat.TokenRefused+chat.TokenFailure(a.UID%2)
+	return who
 }
 
 // NextToken returns the token of the client's next device.
@@ -157,7 +183,8 @@ func (w *World) settleSignIns() {
 		return
 	}
 	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)
-	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(), m.OverdueSession(end)) }
+	outage := w.signIns.refusesUntil > w.now+time.Minute // the crowd ends it
+	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(end, outage), m.OverdueSession(end)) }
 	for limit := max(w.now, w.signIns.awayUntil) + time.Minute; w.failure == nil && owed() != "" && !w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
 		if w.now > limit {
 			w.fail("sign-in", "%s", owed())

@@ -34,8 +34,8 @@ const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
 const stateOf = (a) =>
   a.suspended
     ? tag('Suspended', true)
-    : a.removed
-      ? tag('Removed', true)
+    : a.removed || a.inDoubt
+      ? tag(a.removed ? 'Removed' : 'In doubt', true)
       : isUnclaimed(a)
         ? tag('Unclaimed')
         : a.bot && !a.hasToken && tag('No token');
@@ -194,21 +194,23 @@ async function change(name, uid, command, passwords) {
 async function confirmRestriction(name, kind, label, text, action) {
   dialog(`${label}?`, el('p.hint', 'Asking the server…'));
   const isShown = thisDialog();
-  const { renderConsequences, tryBelongings } = await directory();
+  const { dismissFromWarnings, renderConsequences, tryBelongings, waysBack } = await directory();
   const b = await tryBelongings(name);
+  const back = b && kind === 'suspend' ? await waysBack(name) : undefined;
   if (!isShown()) return;
   const choice = checkbox('Revoke the tokens of these bots', 'revoke');
   confirm(`${label}?`, text, label, async () => {
     await action();
+    await back?.close();
+    if (kind === 'demote') await dismissFromWarnings(name);
     if (!choice.querySelector('input')?.checked) return;
     for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots)
       await runNow({ setBotToken: { name: bot } });
   });
   const consequences = renderConsequences(b, kind);
-  if (consequences)
-    $('dialog')
-      .querySelector('.buttons')
-      ?.before(consequences, b?.bots.length ? choice : '');
+  $('dialog')
+    .querySelector('.buttons')
+    ?.before(consequences || '', b?.bots.length ? choice : '', back?.node ?? '');
 }
 
 /**

@@ -31,6 +31,7 @@ const WORDS = {
       'Longest session',
       'How long a device stays signed in, such as 12h or 30d. With off, only company accounts have a limit: 30 days.',
     ],
+    'unconfirmed-max': ['Longest doubt', 'How long people stay signed in while the provider does not confirm them.'],
     'session-idle': [
       'Idle sessions',
       'How long a device that is not in use stays signed in, such as 12h or 30d. With off it is 90 days.',

@@ -13,7 +13,11 @@ import { providerName } from './provider.js';
 
 /** waysOf is empty for an account with only a password. @param {Account} a */
 export const waysOf = (a) =>
-  [a.linked && 'company account', a.app && 'authenticator app', a.passkeys && count(a.passkeys, 'passkey')]
+  [
+    a.linked && `company account${a.outsideRules ? ' outside the allowed domains and groups' : ''}`,
+    a.app && 'authenticator app',
+    a.passkeys && count(a.passkeys, 'passkey'),
+  ]
     .filter(Boolean)
     .join(', ');
 
@@ -29,6 +33,7 @@ export const wordsOf = (a) =>
     passkeys: a.passkeys,
     password: isActive(a) && !waysOf(a),
     removed: a.removed && !a.suspended,
+    doubt: a.inDoubt,
   }).flatMap(([word, holds]) => (holds ? [word] : []));
 
 /** countWays says nothing in a team that uses only passwords. @param {Account[]} all */
@@ -36,7 +41,12 @@ export function countWays(all) {
   const { providerPage, factorRequired } = state.hello.policy;
   if (!providerPage && !factorRequired && !all.some(waysOf)) return '';
   const words = all.flatMap(wordsOf);
-  return Object.entries({ linked: 'linked', password: 'with only a password', removed: 'removed at the provider' })
+  return Object.entries({
+    linked: 'linked',
+    password: 'with only a password',
+    removed: 'removed at the provider',
+    doubt: 'in doubt',
+  })
     .flatMap(([word, text]) => (words.includes(word) ? `${words.filter((w) => w === word).length} ${text}` : []))
     .join(' · ');
 }
@@ -57,6 +67,7 @@ export function renderWays(a, offboard, offerReset) {
         ),
         el('div.buttons', button(`Offboard ${name}`, offboard, '.primary')),
       ),
+    a.inDoubt && renderDoubt(a),
     waysOf(a) &&
       el(
         'ul.ways',
@@ -76,6 +87,21 @@ export function renderWays(a, offboard, offerReset) {
         `${name} has not linked a company account. They do it on a device that is still signed in, or with a reset link.`,
       ),
   ];
+}
+
+/** @param {Account} a */
+function renderDoubt({ name, uid, devices }) {
+  const signOut = () =>
+    confirm(`Sign out ${name}?`, `They can come back once ${providerName()} lets them in.`, 'Sign out', async () => {
+      await checkSame(name, uid);
+      await runNow({ endDevices: { name, all: true } });
+      toast(`${name} is signed out.`);
+    });
+  return el(
+    'div.caution.parts',
+    el('p', `${providerName()} does not confirm ${name} at present. It may have an outage, or they may have left.`),
+    devices > 0 && uid !== state.me.uid && el('div.buttons', button(`Sign out ${name}`, signOut, '.primary')),
+  );
 }
 
 /** @param {string} name @param {number} uid */

@@ -1,0 +1,192 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Refresh tokens and doubt, by core/chat/rules/sign-in.md. The model believes the leader that a refusal is final. The
+// checker "sign-in" does not.
+
+// refreshToken is the token of one session at the provider. Its times are 0 if there are none.
+type refreshToken struct {
+	version          uint64 // the entry that brought it, or the last answer about it
+	of               proof  // zero while the token is one of level Upkeep
+	loggedOut        bool
+	checked, expires int64
+	doubt, refused   int64 // the first failure since it was checked, and the first refusal
+}
+
+func (t *refreshToken) covers(p proof) bool {
+	return p.way == chat.ByProvider && p.session == t.of.session && (p.session != "" || p.issuedAt == t.of.issuedAt)
+}
+
+func (a *Account) newestToken() *refreshToken {
+	if !a.HasRefreshToken() {
+		return &refreshToken{}
+	}
+	return a.tokens[len(a.tokens)-1]
+}
+
+// NewestToken is the entry that brought the account's newest refresh token or the last answer about it, or 0.
+func (a *Account) NewestToken() uint64 { return a.newestToken().version }
+
+// InDoubt says that the last renewal of that token has failed.
+func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken().doubt != 0 }
+
+// UnconfirmedMax is that setting, in nanoseconds.
+func (m *Model) UnconfirmedMax() int64 { return period(m.Setting("unconfirmed-max")) }
+
+// tokensOf gives a token of level Upkeep its session, once level Continuity is in force.
+func (m *Model) tokensOf(a *Account) []*refreshToken {
+	if t := a.newestToken(); t.of.way != chat.ByProvider && m.Level() >= chat.Continuity {
+		t.of.way = chat.ByProvider
+		for _, d := range a.Devices {
+			if d.proof.way == chat.ByProvider && d.signedIn <= t.checked && d.proof.issuedAt > t.of.issuedAt {
+				t.of = d.proof
+			}
+		}
+	}
+	return when(a.Lives(), a.tokens)
+}
+
+func (m *Model) answeredToken(a *Account, version uint64) *refreshToken {
+	t := first(m.tokensOf(a), func(t *refreshToken) bool { return t.version == version })
+	m.metIf(t == nil, coverage.RefreshOvertaken)
+	return t
+}
+
+func (a *Account) forgetToken(gone *refreshToken) {
+	a.tokens = filter(a.tokens, func(t *refreshToken) bool { return t != gone })
+}
+
+func (m *Model) dropToken(a *Account, removed bool) {
+	l := a.link.now()
+	a.tokens, l.removed = nil, l.removed || removed
+	a.link.set(m.at.Index, l)
+}
+
+// confirmLink notes that the provider has accepted the person, and given or renewed a token.
+func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
+	l := a.link.now()
+	l.matched, l.removed = l.matched || c.Subject != "" && m.matches(c), false
+	a.link.set(m.at.Index, l)
+	announced := when(c.TokenLifeSec > 0, m.at.Time+int64(c.TokenLifeSec)*int64(time.Second))
+	kept := when(m.at.Time-t.expires <= int64(2*time.Second), t.expires)
+	*t = refreshToken{version: m.at.Index, of: t.of, checked: m.at.Time, expires: cmp.Or(announced, kept)}
+}
+
+func (m *Model) signedInAtProvider(a *Account, p chat.Proof) {
+	keepsSpares := m.Level() >= chat.Continuity
+	next := &refreshToken{of: when(keepsSpares, m.behind(a, p))}
+	m.confirmLink(a, p.Claims, next)
+	for _, t := range m.tokensOf(a) {
+		t.doubt, t.refused = 0, 0
+	}
+	if p.Claims.RefreshToken != "" {
+		a.tokens = append(filter(when(keepsSpares, a.tokens), func(t *refreshToken) bool {
+			return !t.covers(next.of) && slices.ContainsFunc(a.Devices, func(d *Device) bool { return t.covers(d.proof) })
+		}), next)
+	}
+}
+
+func (m *Model) refreshed(c chat.Refreshed) chat.Result {
+	if c.Revoked {
+		return m.refreshFailed(chat.RefreshFailed{
+			Account: c.Account, TokenVersion: c.TokenVersion, Failure: chat.TokenInvalid, Final: true, Date: c.Date,
+		})
+	}
+	a := m.Account(c.Account)
+	c.Claims.Subject = when(c.Version == m.provider.Version, c.Claims.Subject)
+	switch t := m.answeredToken(a, c.TokenVersion); {
+	case t == nil:
+	case c.Claims.Subject == "" || m.refuseIdentity(a, c.Claims) == chat.OK:
+		m.metIf(t.refused != 0, coverage.RefusalWithdrawn)
+		m.confirmLink(a, c.Claims, t)
+	case t != a.newestToken():
+		a.forgetToken(t)
+	default:
+		return m.removeByProvider(a, "is no longer in an allowed domain or group", c.Date)
+	}
+	return chat.Result{}
+}
+
+func (m *Model) refreshFailed(c chat.RefreshFailed) (r chat.Result) {
+	a, now := m.Account(c.Account), m.at.Time
+	t := m.answeredToken(a, c.TokenVersion)
+	if t == nil {
+		return r
+	}
+	t.version, t.doubt, t.refused = m.at.Index, cmp.Or(t.doubt, now), cmp.Or(t.refused, when(c.Failure != chat.TokenUnanswered, now))
+	expired := c.Failure == chat.TokenExpired || t.expires != 0 && t.expires <= cmp.Or(when(c.Final, now), t.refused)
+	switch {
+	case !c.Final && now < t.doubt+m.UnconfirmedMax():
+		if t == a.newestToken() {
+			a.endGrants()
+		}
+	case t != a.newestToken():
+		a.forgetToken(t)
+	case c.Final && len(a.tokens) > 1:
+		m.observer.Met(coverage.SpareTookOver)
+		a.forgetToken(t)
+		r.Discarded = m.endSignIns(a, t.covers)
+	case c.Final && t.loggedOut:
+		m.dropToken(a, false)
+		m.restartAges(func(other *Account) bool { return other == a })
+	case c.Final && !expired:
+		why := "was removed there, or the session there has ended" + when(c.Reason != "", " (`"+c.Reason+"`)")
+		return m.removeByProvider(a, why, c.Date)
+	default:
+		m.metIf(!c.Final, coverage.DoubtTooLong)
+		m.dropToken(a, false)
+		r.Discarded = m.endSignIns(a, func(p proof) bool { return p.way != chat.ByRescue })
+		if t.refused != 0 && !expired {
+			m.markRemoved(a)
+		}
+	}
+	return r
+}
+
+func (m *Model) markRemoved(a *Account) {
+	m.dropToken(a, true)
+	a.endGrants()
+	m.endInvitesOf(a)
+	m.endResets(a, true)
+}
+
+func (m *Model) removeByProvider(a *Account, why string, date int64) chat.Result {
+	m.observer.Met(coverage.RemovedAtProvider)
+	m.endAllDevices(a, byProvider)
+	m.markRemoved(a)
+	m.at.Date = cmp.Or(date, m.at.Date)
+	if first(m.accounts, (*Account).isWarned) == nil {
+		return chat.Result{}
+	}
+	return m.tellAdministrators(fmt.Sprintf("The identity provider has signed %[1]s out on all devices: the account %[2]s. "+
+		"If %[1]s has left, hand over rooms, webhooks and bots with `parley user offboard %[1]s`, or under Administration in the page. "+
+		"Otherwise %[1]s can sign in again.", a.Name, why))
+}
+
+func (m *Model) logOutToken(a *Account, ends func(proof) bool) {
+	if t := first(m.tokensOf(a), func(t *refreshToken) bool { return ends(t.of) }); t != nil {
+		t.loggedOut = true
+		a.forgetToken(when(len(a.tokens) > 1, t))
+	}
+}
+
+// endSignIns ends the devices and grants that go back to certain proofs. It counts the devices that were not fenced.
+func (m *Model) endSignIns(a *Account, ends func(proof) bool) (n uint64) {
+	for _, d := range filter(a.Devices, func(d *Device) bool { return ends(d.proof) }) {
+		n += when(!d.fenced.now(), uint64(1))
+		m.endDevice(d, byProvider)
+	}
+	for _, way := range []chat.Way{chat.ByApproval, chat.BySinglePassword} {
+		a.grants[way] = when(!ends(a.grants[way].proof), a.grants[way])
+	}
+	return n
+}

@@ -1,0 +1,166 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	lin "parley/linearizability"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+)
+
+// More of the checker "sign-in": who has left is out, and an outage locks nobody out (G22). It knows which tokens are
+// really dead, and takes from the model only which of them the cluster holds.
+
+// heldToken is a refresh token, with what has happened since the cluster last saw it work.
+type heldToken struct {
+	grant    *proofs.Grant
+	owner    *credentials
+	expires  int64      // cluster time, as the provider has announced; 0: never
+	failed   raft.Index // the entry of its first failure, or 0
+	wasAlone bool       // at some time no other account had a token
+}
+
+func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
+	t := &heldToken{grant: g, owner: owner}
+	if told.TokenLifeSec != 0 {
+		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
+	}
+	g.Outages, s.tokens[uint64(s.entry.Index)] = nil, t
+	return t
+}
+
+func (s *signInCheck) newestToken(a *chatmodel.Account) *heldToken {
+	if a == nil || !a.HasRefreshToken() {
+		return nil
+	}
+	return s.tokens[a.NewestToken()]
+}
+
+// doubtOf is the cluster time since which a token is in doubt, or 0.
+func (s *signInCheck) doubtOf(t *heldToken) int64 {
+	if t.failed <= t.owner.signedIn {
+		return 0
+	}
+	return int64(s.k.Log[t.failed-1].Time)
+}
+
+func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
+	return s.doubtOf(t) != 0 && now-s.doubtOf(t) >= s.k.Ledger.Model.UnconfirmedMax()
+}
+
+// count says how many accounts have a newest token that works, and how many a dead one.
+func (s *signInCheck) count() (good, dead int, last *heldToken) {
+	for _, a := range s.k.Ledger.Model.Accounts() {
+		if t := s.newestToken(a); t != nil && t.grant.Revoked {
+			dead, last = dead+1, t
+		} else if t != nil {
+			good, last = good+1, t
+		}
+	}
+	return good, dead, last
+}
+
+func (s *signInCheck) noteLoneAccount() {
+	if len(s.tokens) == 0 {
+		return
+	}
+	if good, dead, t := s.count(); good+dead == 1 {
+		t.wasAlone = true
+	}
+}
+
+// answered takes the token that an entry is about. It is nil if an earlier answer has overtaken this one.
+func (s *signInCheck) answered(version uint64, out *chat.Outcome) *heldToken {
+	t := s.tokens[version]
+	delete(s.tokens, version)
+	s.demand(t != nil || len(out.Closed) == 0, "an answer about a replaced token ends devices")
+	return t
+}
+
+func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
+	if cmd.Revoked {
+		s.refreshFailed(chat.RefreshFailed{Account: cmd.Account, TokenVersion: cmd.TokenVersion}, out)
+		return
+	}
+	t := s.answered(cmd.TokenVersion, out)
+	if t == nil {
+		return
+	}
+	told, next := t.grant.Told, cmd.Claims.RefreshToken
+	if i := slices.IndexFunc(told, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
+		s.replaced[told[i-1].RefreshToken] = s.entry.Term
+	}
+	if renewed := s.hold(t.grant, t.owner, cmd.Claims); renewed.expires == 0 {
+		renewed.expires = t.expires
+	}
+	if len(out.Closed) > 0 {
+		s.demand(slices.ContainsFunc(told, s.excludes), "devices end although the provider confirms the person")
+		s.devicesEnded(cmd.Account, out, true)
+	}
+}
+
+// refreshFailed demands that a good token ends devices only in the cases that G22 names.
+func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
+	t, now := s.answered(cmd.TokenVersion, out), int64(s.entry.Time)
+	if t == nil {
+		return
+	}
+	s.tokens[uint64(s.entry.Index)] = t
+	overdue := s.isOverdue(t, now)
+	if s.doubtOf(t) == 0 {
+		t.failed = s.entry.Index
+	}
+	if len(out.Closed) == 0 {
+		return
+	}
+	outages, expired := len(t.grant.Outages), t.expires != 0 && now >= t.expires
+	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
+	s.demand(t.grant.Denied || overdue || outages > 1 || outages == 1 && (alone || expired), "an outage of the provider ends devices")
+	hasAnother := s.k.Ledger.Model.Account(cmd.Account).HasRefreshToken()
+	s.demand(!hasAnother || out.Message == nil, "the end of one session is called a removal")
+	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
+}
+
+// devicesEnded tells the judge if an account has lost all devices. After a removal it must have.
+func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool) {
+	c, l := s.of(uid), &s.k.Ledger
+	all := len(out.Closed) == len(l.Open(uid))
+	if removed {
+		s.demand(all, "somebody who is removed at the provider keeps a device")
+		c.permits[chat.ByApproval], c.permits[chat.BySinglePassword] = permit{}, permit{}
+	}
+	if all {
+		call := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: l.Model.Account(uid).Name,
+			Dev: lin.Operator, Dseq: importedFrom + uint64(s.entry.Index)}
+		s.k.operated = append(s.k.operated, OperatorCommand{Call: call, At: s.entry.Index})
+	}
+}
+
+// StillSignedIn names somebody whose sign-in the leader has yet to end or to doubt, or nobody. now is a cluster time.
+// During an outage it asks only for the end of a doubt that has lasted too long.
+func (k *Checks) StillSignedIn(now int64, outage bool) string {
+	s := k.signIn
+	good, dead, _ := s.count()
+	for _, a := range k.Ledger.Model.Accounts() {
+		t := s.newestToken(a)
+		if t == nil || s.provider.Epoch != k.w.Epoch() || len(k.Ledger.Open(a.UID)) == 0 {
+			continue
+		}
+		g := t.grant
+		canTell := good > 0 && (dead < 3 || dead <= good) || good+dead == 1 && g.Person.Refusal != chat.TokenRefused
+		switch {
+		case s.isOverdue(t, now):
+			return fmt.Sprintf("somebody stays in doubt beyond unconfirmed-max\nit is %q", a.Name)
+		case outage:
+		case g.Revoked && canTell, !g.Revoked && t.owner.admitted && s.excludes(g.Person.Claims()):
+			return fmt.Sprintf("somebody who is removed at the provider stays signed in\nit is %q", a.Name)
+		case g.Revoked && s.doubtOf(t) == 0 && k.Ledger.Model.Level() >= chat.Continuity:
+			return fmt.Sprintf("somebody who is removed at the provider is not in doubt\nit is %q", a.Name)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,72 @@
+package crowd
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// employee signs a person in at the provider, and links the account first if need be. It is nil if that brings no token.
+func (c *signInCrowd) employee(name string) *chatmodel.Account {
+	c.getIn(name)
+	if c.account(name) == nil {
+		return nil
+	}
+	who := c.person(name)
+	who.NoRefreshToken, who.Outsider = false, false
+	if c.model.Subject(c.account(name)) == "" {
+		c.proved(name, chat.LinkProvider{}, chat.ByProvider)
+	}
+	c.enter(name, c.proof(name, chat.ByProvider))
+	if a := c.account(name); a != nil && a.HasRefreshToken() {
+		return a
+	}
+	return nil
+}
+
+// sufferRefusals has the provider refuse everybody. Meanwhile a person tries to approve a device, and may really leave.
+// The leader may change, and the outage may outlast unconfirmed-max.
+func (c *signInCrowd) sufferRefusals(name string) {
+	c.run(c.newcomer(fmt.Sprint("w", c.next())))
+	a := c.employee(name)
+	if a == nil {
+		return
+	}
+	c.operate(chat.Set{Name: "unconfirmed-max", Value: pick(c.crowd, "3d", "2m")})
+	c.world.RefuseAllTokens(2*time.Minute, pick(c.crowd, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused))
+	c.world.Await(2*time.Second, a.InDoubt)
+	if !c.oneIn(4) { // or else the outage ends while the witnesses are asked
+		c.do(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.next())})
+		c.ask(c.administrator(), replica.ListAccounts{})
+		c.commit()
+		c.world.Leap(pick(c.crowd, time.Minute, 3*time.Minute, 3*time.Minute))
+		if c.oneIn(2) {
+			c.world.Interrupt(nil, nil)
+		}
+		c.world.SettleSignIns()
+		c.world.Await(time.Second, func() bool { return !a.InDoubt() })
+	}
+	if c.oneIn(3) {
+		c.world.Provider().Remove(c.person(name))
+	}
+	c.world.RefuseAllTokens(0, 0)
+	c.world.Await(2*time.Second, func() bool { return !a.InDoubt() })
+	c.world.SettleSignIns()
+}
+
+// endNewestSession kills the token of a person's latest sign-in, with or without a logout. Their other sessions go on.
+func (c *signInCrowd) endNewestSession(name string) {
+	if c.employee(name) == nil {
+		return
+	}
+	p := c.proof(name, chat.ByProvider)
+	c.enter(name, p)
+	p.Grant.Revoked = true
+	if c.oneIn(3) {
+		c.operate(chat.EndProviderSession{Version: c.model.Provider().Version, Session: p.Grant.Session, IssuedAt: p.Grant.IssuedAt})
+	}
+	c.world.SettleSignIns()
+}
