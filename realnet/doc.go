@@ -64,7 +64,7 @@
 //
 // Signing in: checks passwords, second factors and company sign-in outside the loop, and logs wrong guesses.
 //
-//	passwords.go factors.go provider.go guess_log.go
+//	passwords.go factors.go provider.go provider_userinfo.go guess_log.go
 //
 // The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
 //

@@ -140,6 +140,9 @@ func (w *providerWorkers) signIn(job replica.CheckProof, secrets wire.Secrets, s
 		return refuse(chat.ProviderAway, err)
 	}
 	person, err := w.clientFor(job.Provider).Exchange(ctx, secret, secrets.Proof)
+	if err == nil && len(secrets.Invite) == 0 { // an invite is the way in if UserInfo never works
+		err = w.checkGap(ctx, person)
+	}
 	if err != nil {
 		return refuse(openid.CodeOf(err), err)
 	}
@@ -160,7 +163,8 @@ func (w *providerWorkers) logRefusal(person openid.Person) {
 	if v := m.Chat().Verdict(person.Claims); v.Code == chat.BadProof {
 		w.log(signInFailed, "reason", "the subject is too long")
 	} else if v.Code == chat.NotAdmitted && v.Account != "" {
-		w.log("somebody with a company account has the name of a suspended account, and needs an invite", "subject", person.Subject, "account", v.Account)
+		w.log("somebody with a company account has the name of a suspended account, or its refused address",
+			"why", v.Why, "subject", person.Subject, "account", v.Account)
 	} else if v.Code == chat.NotAdmitted && len(p.Domains)+len(p.Groups) > 0 {
 		w.log("somebody with a company account is in no allowed domain or group", "subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
 	}
@@ -173,6 +177,9 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 	secret, err := w.secret()
 	if err == nil {
 		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
+	}
+	if person.Gap != nil && person.Gap.MayAdmit && w.checkGap(ctx, person) != nil {
+		person.Subject, err = "", person.Gap.Cause // a missing claim must not count as a lost group
 	}
 	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.server.cfg.WallDate()}
 	if err == nil {

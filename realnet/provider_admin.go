@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,10 +51,12 @@ func (a *admin) Provider(ctx context.Context, r *wire.ProviderRequest) (*wire.Pr
 		err = checkProvider(ctx, r.GetCheck(), r.GetSecret())
 	case r.GetChallenge() != "":
 		if _, err = w.secret(); err == nil { // before anybody signs in
-			reply.Address, err = client.Address(ctx, r.GetState(), r.GetChallenge(), false)
+			reply.Address, err = client.Address(ctx, r.GetState(), r.GetChallenge(), r.GetFresh())
 		}
 	case r.GetProof() != "":
 		err = w.trySignIn(ctx, client, r.GetProof(), reply)
+	case r.GetRenew() != "":
+		err = w.tryRenewal(ctx, client, r.GetRenew(), reply)
 	}
 	if err != nil {
 		reply.Problem = problemOf(err)
@@ -79,15 +82,35 @@ func (w *providerWorkers) trySignIn(ctx context.Context, client *openid.Client, 
 		return err
 	}
 	person, err := client.Exchange(ctx, secret, proof)
+	if err == nil {
+		err = w.checkGap(ctx, person)
+	}
 	if err != nil {
 		return err
 	}
 	if reply.SignIn, err = w.judge(ctx, person); err != nil || person.RefreshToken == "" {
 		return err
 	}
-	renewed, err := client.Refresh(ctx, secret, person.RefreshToken)
+	if err := w.tryRenewal(ctx, client, person.RefreshToken, reply); err != nil || reply.Failure == 0 {
+		return err
+	}
+	return fmt.Errorf("the sign-in works, but its renewal fails: %s", reply.Reason)
+}
+
+// tryRenewal puts a failure at the provider into the reply, because a trial may hope for one.
+func (w *providerWorkers) tryRenewal(ctx context.Context, client *openid.Client, token string, reply *wire.ProviderReply) error {
+	secret, err := w.secret()
 	if err != nil {
-		return fmt.Errorf("the sign-in works, but its renewal fails: %w", err)
+		return err
+	}
+	renewed, err := client.Refresh(ctx, secret, token)
+	reply.Token = cmp.Or(renewed.RefreshToken, token)
+	if err == nil {
+		err = w.checkGap(ctx, renewed)
+	}
+	if err != nil {
+		reply.Failure, reply.Reason = uint32(openid.FailureOf(err)), err.Error()
+		return nil
 	}
 	reply.Refresh, err = w.judge(ctx, renewed)
 	return err
@@ -99,5 +122,8 @@ func (w *providerWorkers) judge(ctx context.Context, person openid.Person) (*wir
 	if err != nil {
 		return nil, errNoMajority
 	}
-	return &wire.TrialVerdict{Claims: claims, Doubts: person.Doubts, Code: string(v.Code), Account: v.Account, Linked: v.Linked, New: v.New}, nil
+	return &wire.TrialVerdict{
+		Claims: claims, Doubts: person.Doubts, Code: string(v.Code), Account: v.Account, Linked: v.Linked, New: v.New,
+		OldSession: person.OldSession, TokenLifeSec: person.TokenLifeSec,
+	}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"parley/core/session"
 	"parley/internal/oidctest"
 	"parley/internal/openid"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -263,10 +264,19 @@ func TestBackChannelLogout(t *testing.T) {
 // trial runs parleyd sso test, and pastes the address to which the provider sends a person back.
 func (c *company) trial(name string, code int, wants ...string) {
 	c.t.Helper()
+	c.trialWith(nil, name, code, wants...)
+}
+
+// trialWith adds --removal unless remove is nil, and calls it when the command asks. Standard input stays open.
+func (c *company) trialWith(remove func(), name string, code int, wants ...string) {
+	c.t.Helper()
 	cmd := parleyd("sso", "test", "--data", c.dirs[0])
+	if remove != nil {
+		cmd.Args = append(cmd.Args, "--removal")
+	}
 	in, _ := cmd.StdinPipe()
 	pipe, _ := cmd.StdoutPipe()
-	var stderr strings.Builder
+	var stderr proctest.Log
 	cmd.Stderr = &stderr
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
@@ -274,6 +284,11 @@ func (c *company) trial(name string, code int, wants ...string) {
 	out := bufio.NewReader(pipe)
 	address, _ := out.ReadString('\n')
 	io.WriteString(in, c.provider.Return(strings.TrimSpace(address), name).String()+"\r\n")
+	if remove != nil {
+		realnettest.Until(c.t, "the request to remove", func() bool { return strings.Contains(stderr.String(), "press Enter") })
+		remove()
+		io.WriteString(in, "\n")
+	}
 	rest, _ := io.ReadAll(out)
 	cmd.Wait()
 	said := string(rest) + stderr.String()
@@ -304,7 +319,7 @@ func TestSSOCommands(t *testing.T) {
 	operator{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -", cli.ExitNo, "refuses the client ID or secret")
 	o.sees("set company-sign-in required", cli.ExitNo, "after an administrator has used it")
 
-	c.trial("ada", cli.ExitOK, `email: "ada@example.com"`, "would get the new account ada", "within about 1h")
+	c.trial("ada", cli.ExitOK, `email: "ada@example.com"`, "would get the new account ada", "A removal was not tried")
 	o.sees("user list --json", cli.ExitOK, `"accounts":[]`)
 	c.trial("nobody", cli.ExitNo, "access_denied")
 	c.provider.Add("eve", oidctest.Claims{"email_verified": false, "name": "\x1b[2J\u009b"})

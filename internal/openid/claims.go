@@ -19,6 +19,7 @@ type Person struct {
 	chat.Claims
 	All    map[string]any // the claims of the ID token and of UserInfo, as the provider sent them
 	Doubts []string       // for the operator: why the address or the groups are missing from Claims
+	Gap    *Gap           // nil unless UserInfo has failed. The caller decides whether the claims will do
 }
 
 // claimSet is a JSON object. A claim of an unexpected type counts as missing.
@@ -39,17 +40,28 @@ func (s claimSet) isTrue(name string) bool {
 	return s[name] == true || s[name] == "true" || s[name] == "1"
 }
 
-// find returns a claim by its name, or else by a path such as realm_access.roles.
+// find returns a claim by its name, or else by a path such as realm_access.roles. Each name may have dots too.
 func (s claimSet) find(path string) any {
-	first, rest, _ := strings.Cut(path, ".")
-	if inner, ok := s[first].(map[string]any); ok && s[path] == nil {
-		return claimSet(inner).find(rest)
+	found := s[path]
+	for i := 0; i < len(path) && found == nil; i++ {
+		if inner, ok := s[path[:i]].(map[string]any); ok && path[i] == '.' {
+			found = claimSet(inner).find(path[i+1:])
+		}
 	}
-	return s[path]
+	return found
 }
 
-// list returns the strings of a claim. Some providers send a list of one as a string.
+// list returns the strings of a claim. Some providers send a list of one as a string, and some an object whose
+// keys are the roles.
 func (s claimSet) list(path string) (texts []string) {
+	if roles, ok := s.find(path).(map[string]any); ok {
+		for _, name := range slices.Sorted(maps.Keys(roles)) {
+			if !slices.Contains([]any{nil, false, "false", "", "0", 0.0}, roles[name]) {
+				texts = append(texts, name)
+			}
+		}
+		return texts
+	}
 	values, ok := s.find(path).([]any)
 	if !ok {
 		values = []any{s.find(path)}
@@ -73,12 +85,14 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 		return Person{}, errors.New("the provider has sent no ID token: it must allow the scope openid")
 	}
 	oldSession := nonce != "" && c.isOldSession(d, all)
-	if d.provider.UserInfoEndpoint() != "" && c.needsUserInfo(all) {
-		if all, err = withUserInfo(ctx, d, tokens.AccessToken, all); err != nil {
-			return Person{}, err
-		}
+	all, gap, err := c.complete(ctx, d, tokens.AccessToken, all)
+	if err != nil {
+		return Person{}, err
 	}
 	person := c.personOf(all)
+	if gap != nil {
+		person.Gap, person.Doubts = gap, append(person.Doubts, "only the ID token was read: "+gap.Cause.Error())
+	}
 	if person.Subject == "" {
 		return Person{}, errors.New("the provider has named no subject (sub, or oid at Entra)")
 	}

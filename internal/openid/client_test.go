@@ -87,7 +87,11 @@ func (f fixture) signIn(ctx context.Context) (Person, error) {
 	if err != nil {
 		return Person{}, err
 	}
-	return f.Exchange(ctx, oidctest.ClientSecret, proof)
+	p, err := f.Exchange(ctx, oidctest.ClientSecret, proof)
+	if p.Gap != nil && p.Gap.MayAdmit { // as a server does for a stranger
+		return Person{}, p.Gap.Cause
+	}
+	return p, err
 }
 
 func at(path string, h http.HandlerFunc) behavior {
@@ -141,6 +145,9 @@ func TestQuirksOfProviders(t *testing.T) {
 		{name: "Entra's roles", issuer: entraIssuer, groupsClaim: "roles", behavior: token(claims{"groups": nil, "roles": []string{"staff"}}), want: whole},
 		{name: "Authentik's slash", issuer: "https://authentik.test/application/o/parley/", want: whole},
 		{name: "Okta's thin token", behavior: token(claims{"email": nil, "email_verified": nil, "groups": nil}), want: whole},
+		{name: "roles as keys", behavior: token(claims{"groups": claims{"staff": claims{"1": "x.test"}, "admins": false}}), want: whole},
+		{name: "a dot in a name on the path", groupsClaim: "access.chat.test.roles", want: whole,
+			behavior: token(claims{"access": claims{"chat": claims{}, "chat.test": claims{"roles": "staff"}}})},
 		{name: "Keycloak's roles", groupsClaim: "realm_access.roles", behavior: token(claims{"realm_access": claims{"roles": []string{"staff"}}}), want: whole},
 	} {
 		t.Run(row.name, func(t *testing.T) {
@@ -220,7 +227,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 func TestBadAnswersAreRefused(t *testing.T) {
 	stranger := oidctest.Start()
 	defer stranger.Close()
-	thin := func(b behavior) behavior { b.IDToken = claims{"email": nil}; return b }
+	thin := func(b behavior) behavior { b.IDToken = claims{"groups": nil}; return b }
 	for _, row := range []struct {
 		issuer string
 		behavior
@@ -286,7 +293,7 @@ func (f fixture) silentAt(t *testing.T, path string) context.Context {
 		cancel(context.DeadlineExceeded)
 		oidctest.Hang(w, r)
 	})
-	b.IDToken = claims{"email": nil} // so that UserInfo is asked
+	b.IDToken = claims{"groups": nil} // so that UserInfo is asked
 	f.behave(b)
 	return expiring{ctx}
 }
@@ -381,6 +388,47 @@ func TestLogoutTokens(t *testing.T) {
 	} {
 		_, err := f.VerifyLogout(t.Context(), f.mock.LogoutToken("ada", changes))
 		wantError(t, err, chat.BadProof, cause)
+	}
+}
+
+// The refusal of a client names its likely cause, and no part of the secret.
+func TestRefusedClientIsExplained(t *testing.T) {
+	f := start(t, "", Options{})
+	for form, cause := range map[string]string{
+		`"%s"`: "in quotes", `'%s',`: "in quotes", "SECRET=%s": "prefix", `export A_B="%s"`: "prefix", "secret = %s": "prefix",
+		`"secret": "%s"`: "prefix", "%s==": "redirect URI https://chat.test/signin: status 401",
+	} {
+		secret := fmt.Sprintf(form, oidctest.ClientSecret)
+		wantError(t, f.Check(t.Context(), secret), chat.ProviderAway, cause)
+		proof, _ := f.proof(t.Context())
+		_, err := f.Exchange(t.Context(), secret, proof)
+		wantError(t, err, chat.ProviderAway, cause)
+	}
+}
+
+// A failed UserInfo matters only if it might have made a rule match.
+func TestFailedUserInfo(t *testing.T) {
+	for _, row := range []struct {
+		domains, groups, missing string
+		needed                   bool
+	}{
+		{"", "", "email", false},
+		{"", "staff", "email_verified", false},
+		{"", "others", "email", false},
+		{"example.com", "staff", "email", false},
+		{"example.com", "staff", "groups", false},
+		{"", "staff", "groups", true},
+		{"example.com", "others", "email_verified", true},
+	} {
+		f := start(t, "", Options{})
+		f.provider.Domains, f.provider.Groups = strings.Fields(row.domains), strings.Fields(row.groups)
+		b := at(oidctest.UserInfoPath, oidctest.Refuse(http.StatusUnauthorized, "", ""))
+		b.IDToken = claims{row.missing: nil}
+		f.behave(b)
+		p, err := f.signIn(t.Context())
+		if (err != nil) != row.needed || !strings.Contains(fmt.Sprint(err, p.Doubts), "status 401") {
+			t.Errorf("%+v: %v, %q", row, err, p.Doubts)
+		}
 	}
 }
 

@@ -70,6 +70,11 @@ func hostAndTenant(issuer string) (host, tenant string) {
 // IsPublic reports whether anybody in the world can have an account at an issuer.
 func IsPublic(issuer string) bool { return vendorOf(issuer) == google }
 
+// LacksOffline reports whether scopes fail to ask an issuer for a lasting refresh token. Google has no scope for that.
+func LacksOffline(issuer string, scopes []string) bool {
+	return vendorOf(issuer) != google && !slices.Contains(scopes, "offline_access")
+}
+
 // CheckIssuer says what is wrong with the address of a provider.
 func CheckIssuer(issuer string) error {
 	_, tenant := hostAndTenant(issuer)

@@ -47,7 +47,7 @@ func (c *Client) Exchange(ctx context.Context, secret, proofJSON string) (Person
 	ctx = oidc.ClientContext(ctx, c.http)
 	d, tokens, err := c.exchange(ctx, secret, proof)
 	if err != nil {
-		return Person{}, c.forLog(err, secret, proof.Code, proof.Verifier)
+		return Person{}, c.forLog(c.explainClient(err, secret), secret, proof.Code, proof.Verifier)
 	}
 	person, err := c.identify(ctx, d, tokens, nonceOf(proof.Challenge()))
 	person.TokenLifeSec = tokenLifeSec(tokens)
@@ -84,7 +84,7 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 	if d != nil && ctx.Err() == nil && !errors.Is(err, errClientRefused) {
 		return nil
 	}
-	return c.forLog(err, secret)
+	return c.forLog(c.explainClient(err, secret), secret)
 }
 
 var errClientRefused error = failure{chat.ProviderAway, "the provider refuses the client ID or secret, which may have expired"}

@@ -15294,7 +15294,9 @@ type ProviderRequest struct {
 	Secret        string                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
 	Challenge     string                 `protobuf:"bytes,3,opt,name=challenge,proto3" json:"challenge,omitempty"` // with state: begins a trial sign-in
 	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	Proof         string                 `protobuf:"bytes,5,opt,name=proof,proto3" json:"proof,omitempty"` // ends it; as in Call
+	Proof         string                 `protobuf:"bytes,5,opt,name=proof,proto3" json:"proof,omitempty"`   // ends it; as in Call
+	Fresh         bool                   `protobuf:"varint,20,opt,name=fresh,proto3" json:"fresh,omitempty"` // with challenge: the provider is to ask who is there
+	Renew         string                 `protobuf:"bytes,21,opt,name=renew,proto3" json:"renew,omitempty"`  // a refresh token to try
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15364,6 +15366,20 @@ func (x *ProviderRequest) GetProof() string {
 	return ""
 }
 
+func (x *ProviderRequest) GetFresh() bool {
+	if x != nil {
+		return x.Fresh
+	}
+	return false
+}
+
+func (x *ProviderRequest) GetRenew() string {
+	if x != nil {
+		return x.Renew
+	}
+	return ""
+}
+
 type ProviderReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Provider      []byte                 `protobuf:"bytes,1,opt,name=provider,proto3" json:"provider,omitempty"`                    // the one in force, as an encoded chat.SetProvider
@@ -15371,7 +15387,10 @@ type ProviderReply struct {
 	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`                      // why the check or the trial has failed
 	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`                      // at which the trial begins
 	SignIn        *TrialVerdict          `protobuf:"bytes,5,opt,name=sign_in,json=signIn,proto3" json:"sign_in,omitempty"`
-	Refresh       *TrialVerdict          `protobuf:"bytes,6,opt,name=refresh,proto3" json:"refresh,omitempty"` // absent without a refresh token
+	Refresh       *TrialVerdict          `protobuf:"bytes,6,opt,name=refresh,proto3" json:"refresh,omitempty"`   // absent without a refresh token
+	Token         string                 `protobuf:"bytes,20,opt,name=token,proto3" json:"token,omitempty"`      // the trial's latest refresh token. The server keeps none
+	Failure       uint32                 `protobuf:"varint,21,opt,name=failure,proto3" json:"failure,omitempty"` // of renew, as a chat.TokenFailure
+	Reason        string                 `protobuf:"bytes,22,opt,name=reason,proto3" json:"reason,omitempty"`    // for that failure
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15448,6 +15467,27 @@ func (x *ProviderReply) GetRefresh() *TrialVerdict {
 	return nil
 }
 
+func (x *ProviderReply) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *ProviderReply) GetFailure() uint32 {
+	if x != nil {
+		return x.Failure
+	}
+	return 0
+}
+
+func (x *ProviderReply) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // TrialVerdict is a chat.Verdict, with what the provider has said.
 type TrialVerdict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -15457,6 +15497,8 @@ type TrialVerdict struct {
 	Account       string                 `protobuf:"bytes,4,opt,name=account,proto3" json:"account,omitempty"`
 	Linked        bool                   `protobuf:"varint,5,opt,name=linked,proto3" json:"linked,omitempty"`
 	New           bool                   `protobuf:"varint,6,opt,name=new,proto3" json:"new,omitempty"`
+	OldSession    bool                   `protobuf:"varint,20,opt,name=old_session,json=oldSession,proto3" json:"old_session,omitempty"` // these two as in chat.Claims
+	TokenLifeSec  uint64                 `protobuf:"varint,21,opt,name=token_life_sec,json=tokenLifeSec,proto3" json:"token_life_sec,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15531,6 +15573,20 @@ func (x *TrialVerdict) GetNew() bool {
 		return x.New
 	}
 	return false
+}
+
+func (x *TrialVerdict) GetOldSession() bool {
+	if x != nil {
+		return x.OldSession
+	}
+	return false
+}
+
+func (x *TrialVerdict) GetTokenLifeSec() uint64 {
+	if x != nil {
+		return x.TokenLifeSec
+	}
+	return 0
 }
 
 type NotifySettings struct {
@@ -19801,13 +19857,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x10domain_inherited\x18\x05 \x01(\bR\x0fdomainInherited\x12&\n" +
 	"\x0ekeys_inherited\x18\x82\x01 \x01(\bR\rkeysInherited\x12&\n" +
 	"\x0epush_inherited\x18\xfa\x01 \x01(\bR\rpushInherited\x12.\n" +
-	"\x12provider_inherited\x18\xb4\x01 \x01(\bR\x11providerInherited\"\x89\x01\n" +
+	"\x12provider_inherited\x18\xb4\x01 \x01(\bR\x11providerInherited\"\xb5\x01\n" +
 	"\x0fProviderRequest\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\fR\x05check\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\tR\x06secret\x12\x1c\n" +
 	"\tchallenge\x18\x03 \x01(\tR\tchallenge\x12\x14\n" +
 	"\x05state\x18\x04 \x01(\tR\x05state\x12\x14\n" +
-	"\x05proof\x18\x05 \x01(\tR\x05proof\"\xe3\x01\n" +
+	"\x05proof\x18\x05 \x01(\tR\x05proof\x12\x14\n" +
+	"\x05fresh\x18\x14 \x01(\bR\x05fresh\x12\x14\n" +
+	"\x05renew\x18\x15 \x01(\tR\x05renew\"\xab\x02\n" +
 	"\rProviderReply\x12\x1a\n" +
 	"\bprovider\x18\x01 \x01(\fR\bprovider\x12\x1d\n" +
 	"\n" +
@@ -19815,14 +19873,20 @@ const file_parley_proto_rawDesc = "" +
 	"\aproblem\x18\x03 \x01(\tR\aproblem\x12\x18\n" +
 	"\aaddress\x18\x04 \x01(\tR\aaddress\x120\n" +
 	"\asign_in\x18\x05 \x01(\v2\x17.parley.v1.TrialVerdictR\x06signIn\x121\n" +
-	"\arefresh\x18\x06 \x01(\v2\x17.parley.v1.TrialVerdictR\arefresh\"\x96\x01\n" +
+	"\arefresh\x18\x06 \x01(\v2\x17.parley.v1.TrialVerdictR\arefresh\x12\x14\n" +
+	"\x05token\x18\x14 \x01(\tR\x05token\x12\x18\n" +
+	"\afailure\x18\x15 \x01(\rR\afailure\x12\x16\n" +
+	"\x06reason\x18\x16 \x01(\tR\x06reason\"\xdd\x01\n" +
 	"\fTrialVerdict\x12\x16\n" +
 	"\x06claims\x18\x01 \x01(\fR\x06claims\x12\x16\n" +
 	"\x06doubts\x18\x02 \x03(\tR\x06doubts\x12\x12\n" +
 	"\x04code\x18\x03 \x01(\tR\x04code\x12\x18\n" +
 	"\aaccount\x18\x04 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06linked\x18\x05 \x01(\bR\x06linked\x12\x10\n" +
-	"\x03new\x18\x06 \x01(\bR\x03new\"\xdd\x01\n" +
+	"\x03new\x18\x06 \x01(\bR\x03new\x12\x1f\n" +
+	"\vold_session\x18\x14 \x01(\bR\n" +
+	"oldSession\x12$\n" +
+	"\x0etoken_life_sec\x18\x15 \x01(\x04R\ftokenLifeSec\"\xdd\x01\n" +
 	"\x0eNotifySettings\x12!\n" +
 	"\fpaused_until\x18\x01 \x01(\x03R\vpausedUntil\x12\x1d\n" +
 	"\n" +

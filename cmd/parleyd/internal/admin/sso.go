@@ -36,12 +36,17 @@ func SSOCommand(io cli.Stdio) *cobra.Command {
 			"docs/operating/company-sign-in.md has the steps. It needs feature level 8: see parleyd upgrade.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.show(cmd.Context()) },
 	}
+	var removal bool
 	test := &cobra.Command{
 		Use: "test --data DIR", Short: "Try a sign-in, and show its claims and whether they admit the person", Args: cli.NoArgs,
 		Long: "test prints an address. Open it in any browser, sign in, and paste the address at which you arrive. The server in DIR\n" +
-			"then checks the sign-in and renews it once. No account is made or changed. The exit code is 1 unless the person gets in.",
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.test(cmd.Context()) },
+			"then checks the sign-in, renews it once, and tries a dead token. No account is made or changed.\n" +
+			"The exit code is 1 unless the person gets in.\n\n" +
+			"With --removal, sign in as a trial person. test then waits while you remove that person at the provider.\n" +
+			"The exit code is also 1 unless Parley would notice that.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.test(cmd.Context(), removal) },
 	}
+	test.Flags().BoolVar(&removal, "removal", false, "also lead through the removal of a trial person")
 	off := &cobra.Command{
 		Use: "off --data DIR", Short: "Turn company sign-in off", Args: cli.NoArgs,
 		Long: "off first names the people who would have no way in, and offers a reset link for each. Nobody is signed out.\n" +
@@ -126,6 +131,9 @@ func (f *ssoFlags) off(ctx context.Context) error {
 	}
 	if p.Issuer != "" {
 		if err := f.nameRemoved(ctx); err != nil {
+			return err
+		}
+		if err := f.warnOfPasswords(ctx); err != nil {
 			return err
 		}
 		if err := f.confirmLockOut(ctx, p, lockedOut, "to go on, and print a link with which each chooses a password: parleyd sso off --yes --reset-links"); err != nil {

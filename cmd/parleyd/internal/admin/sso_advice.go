@@ -9,6 +9,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/openid"
 	"parley/realnet"
 )
 
@@ -20,6 +21,26 @@ const adviseWithin = 5 * time.Second
 func admitsWithoutInvite(p chat.Provider) bool {
 	return p.Everybody || len(p.Domains)+len(p.Groups) > 0
 }
+
+// warnOfFlags names the given flags that may not do what the operator expects.
+func (f *ssoSetFlags) warnOfFlags(next chat.Provider) {
+	for _, group := range f.provider.Groups {
+		if strings.Contains(group, ",") {
+			fmt.Fprintf(f.io.Err, "\nnote: %q is one group, because a comma is part of a group's name. "+
+				"For several, repeat --allow-group\n", group)
+		}
+	}
+	if f.provider.Everybody {
+		fmt.Fprintln(f.io.Err, "\nwarning:", everybodyWarning)
+	}
+	if len(f.options.Scopes) > 0 && openid.LacksOffline(next.Issuer, f.options.Scopes) {
+		fmt.Fprintln(f.io.Err, "\nwarning: --scopes replaces the usual list, and lacks offline_access. "+
+			"The provider may then give no refresh token, or one that ends with its own session")
+	}
+}
+
+const everybodyWarning = "some providers check who may use Parley only at a sign-in. With --allow-everybody, " +
+	"somebody who loses that right there then stays signed in. Parley checks --allow-group at each renewal"
 
 // unlinkedPeople names the members and administrators without a company account. Those who have never signed in are unclaimed.
 func unlinkedPeople(ctx context.Context, data string) (claimed, unclaimed []string) {

@@ -31,6 +31,7 @@ type ssoSetFlags struct {
 	options            openid.Options
 	secretFile, scopes string
 	refreshEvery       time.Duration
+	movedFrom          string
 }
 
 func newSSOSet(shared *ssoFlags) *cobra.Command {
@@ -46,16 +47,18 @@ func newSSOSet(shared *ssoFlags) *cobra.Command {
 	}
 	f.flags = cmd.Flags()
 	f.flags.StringVar(&f.provider.Issuer, "issuer", "", "the provider's `URL`, exactly as it writes it")
+	f.flags.StringVar(&f.movedFrom, "moved-from", "",
+		"the same provider had the issuer `URL` before: keep its accounts linked; needs feature level 9")
 	f.flags.StringVar(&f.provider.ClientID, "client-id", "", "the `ID` under which the provider knows Parley")
 	f.flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from `FILE`, or with - from standard input")
 	f.flags.StringVar(&f.provider.Name, "name", "", "the sign-in button calls the provider `NAME`")
 	f.flags.StringVar(&f.options.Page, "url", "", "people open the page at `URL` (default: as the servers say)")
 	f.flags.StringSliceVar(&f.provider.Domains, "allow-domain", nil, "admit people with a verified address in `DOMAIN`; can be repeated")
 	f.flags.StringArrayVar(&f.provider.Groups, "allow-group", nil, "admit the members of `GROUP`; can be repeated")
-	f.flags.BoolVar(&f.provider.Everybody, "allow-everybody", false, "admit everybody who can sign in at the provider")
+	f.flags.BoolVar(&f.provider.Everybody, "allow-everybody", false, "admit everybody who can sign in at the provider; --allow-group removes people more surely")
 	f.flags.StringVar(&f.options.GroupsClaim, "groups-claim", "groups", "the `CLAIM` that has the groups, such as roles or realm_access.roles")
 	f.flags.StringVar(&f.scopes, "scopes", "", "ask for this `LIST` (default: openid, email and profile; offline_access and groups if offered)")
-	f.flags.DurationVar(&f.refreshEvery, "refresh-every", time.Hour, "ask the provider this often whether each person may stay")
+	cli.DurationFlag(f.flags, &f.refreshEvery, "refresh-every", time.Hour, "ask the provider this often whether each person may stay")
 	f.flags.BoolVar(&f.yes, "yes", false, "do not ask before another issuer or narrower rules lock people out")
 	return cmd
 }
@@ -82,10 +85,7 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := f.confirmChange(ctx, old, p, lockedOut); err != nil {
-		return err
-	}
-	if err := cli.Operate(ctx, f.data, set); err != nil {
+	if err := f.apply(ctx, old, p, lockedOut); err != nil {
 		return err
 	}
 	if secret != "" { // only now, because a refusal must leave the old one
@@ -132,6 +132,7 @@ func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, s
 	if admitsWithoutInvite(next) && !admittedBefore {
 		warnOfSecondAccounts(ctx, f.io.Err, f.data)
 	}
+	f.warnOfFlags(next)
 	if storedSecret {
 		fmt.Fprintln(f.io.Err, "\nThis server has stored the client secret.")
 	}
@@ -154,6 +155,10 @@ func admitsFewer(old, next chat.Provider) bool {
 
 // normalize checks the flags that need no server.
 func (f *ssoSetFlags) normalize() (err error) {
+	pasted := []*string{&f.provider.Issuer, &f.provider.ClientID, &f.provider.Name, &f.options.Page, &f.options.GroupsClaim}
+	for _, text := range pasted {
+		*text = strings.TrimSpace(*text)
+	}
 	if err := openid.CheckIssuer(f.provider.Issuer); err != nil && f.flags.Changed("issuer") {
 		return cli.Usage("--issuer: %v", err)
 	}
@@ -169,10 +174,14 @@ func (f *ssoSetFlags) normalize() (err error) {
 		return cli.Usage("--scopes must include openid")
 	}
 	for i, typed := range f.provider.Domains {
-		f.provider.Domains[i] = strings.ToLower(strings.TrimPrefix(strings.TrimSpace(typed), "@"))
-		if strings.ContainsAny(f.provider.Domains[i], "@*/: ") {
+		domain := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(typed), "@"), "."))
+		f.provider.Domains[i] = domain
+		if strings.ContainsAny(domain, "@*/: ") || slices.Contains(strings.Split(domain, "."), "") {
 			return cli.Usage("--allow-domain is %q, want a whole domain such as example.com", typed)
 		}
+	}
+	for i, typed := range f.provider.Groups {
+		f.provider.Groups[i] = strings.TrimSpace(typed)
 	}
 	f.provider.Groups = slices.DeleteFunc(f.provider.Groups, func(group string) bool { return group == "" })
 	return nil

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
@@ -20,8 +21,16 @@ import (
 // trialPrefix begins the state of a trial. The page then shows its address, and does not use the code.
 const trialPrefix = "test-"
 
+// trial is one run of parleyd sso test.
+type trial struct {
+	*ssoFlags
+	provider chat.Provider
+	began    time.Time
+	asked    url.Values // of the provider, in the address for the browser
+}
+
 // test is parleyd sso test. This process keeps the verifier, as a page would.
-func (f *ssoFlags) test(ctx context.Context) error {
+func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	p, _, err := readProvider(ctx, f.data)
 	if err != nil {
 		return err
@@ -29,35 +38,31 @@ func (f *ssoFlags) test(ctx context.Context) error {
 		return cli.Fail(cli.ExitNo, errors.New(ssoIsOff), "parleyd sso set --help says how to turn it on")
 	}
 	proof, state := openid.NewProof(), trialPrefix+rand.Text()
-	reply, err := askProvider(ctx, f.data, &wire.ProviderRequest{State: state, Challenge: proof.Challenge()})
+	reply, err := askProvider(ctx, f.data, &wire.ProviderRequest{State: state, Challenge: proof.Challenge(), Fresh: true})
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(f.io.Err, "Open this address in a browser, and sign in:")
+	t := trial{ssoFlags: f, provider: p, began: time.Now(), asked: queryOf(reply.GetAddress())}
+	fmt.Fprintf(f.io.Err, "Open this address in a browser, and sign in%s:\n",
+		cli.Either(removal, " as a trial person, whom you will then remove", ""))
 	fmt.Fprintln(f.io.Out, cli.OneLine(reply.GetAddress()))
 	pasted, err := cli.PromptLine(ctx, f.io, "Paste the address at which you arrive: ", false)
 	if err != nil {
 		return err
 	}
 	if proof.Code, err = codeIn(pasted, state); err != nil {
-		return cli.Fail(cli.ExitNo, err, "to begin again: parleyd sso test")
+		return cli.Fail(cli.ExitNo, err, t.remedyFor(queryOf(pasted).Get("error")))
 	}
 	reply, err = askProvider(ctx, f.data, &wire.ProviderRequest{Proof: proof.JSON()})
 	if reply.GetSignIn() != nil {
 		f.printVerdict(reply.GetSignIn())
+		fmt.Fprintln(f.io.Err, describeConfirming(reply.GetSignIn(), t.asked, time.Since(t.began)))
 	}
-	switch renewed := reply.GetRefresh(); {
-	case err != nil:
+	if err != nil {
 		return err
-	case renewed == nil:
-		fmt.Fprintln(f.io.Out, "removal: the provider gives no refresh token. So people sign in again each day, and somebody who is removed there "+
-			"stays for up to a day. Allow the scope offline_access at the provider")
-	case renewed.GetCode() != "" && reply.GetSignIn().GetCode() == "":
-		fmt.Fprintln(f.io.Out, "\nAfter a renewal:")
-		f.printVerdict(renewed)
-		return fmt.Errorf("the provider names other claims when it renews a sign-in, so people would be signed out after %v", refreshInterval(p))
-	default:
-		fmt.Fprintf(f.io.Out, "removal: the refresh token works. Somebody who is removed at the provider loses all devices within about %v\n", refreshInterval(p))
+	}
+	if err := t.checkRenewals(ctx, reply, removal); err != nil {
+		return err
 	}
 	if reply.GetSignIn().GetCode() != "" {
 		return errors.New("the provider works, but this person does not get in")
@@ -65,11 +70,48 @@ func (f *ssoFlags) test(ctx context.Context) error {
 	return nil
 }
 
+// remedyFor takes the error with which the provider has sent a browser back, if any.
+func (t trial) remedyFor(refusal string) string {
+	if refusal == "invalid_scope" {
+		return fmt.Sprintf("Parley has asked for %q. Allow these scopes for its client at the provider, "+
+			"or name fewer with parleyd sso set --scopes, and keep offline_access", t.asked.Get("scope"))
+	}
+	return "to begin again: parleyd sso test"
+}
+
+// describeConfirming says whether the provider has obeyed prompt=login, in a trial that has taken so long.
+// It compares only times of the provider's own clock.
+func describeConfirming(v *wire.TrialVerdict, asked url.Values, took time.Duration) string {
+	var at struct {
+		Issued   float64 `json:"iat"`
+		SignedIn float64 `json:"auth_time"`
+	}
+	_ = json.Unmarshal(v.GetClaims(), &at) // a claim of another type counts as missing
+	const roundingSec = 2
+	switch {
+	case at.SignedIn == 0 && v.GetOldSession():
+		return "warning: the provider offers the claim auth_time, but has not sent it. " +
+			"Nobody can confirm a step such as approving a terminal until you add that claim to the ID token"
+	case at.SignedIn == 0 || !strings.Contains(asked.Get("prompt"), "login"):
+		return "confirming: Parley cannot tell whether this provider asks again who is there. " +
+			"A browser that is signed in there may be enough to approve a terminal"
+	case at.Issued-at.SignedIn > took.Seconds()+roundingSec:
+		return "warning: the provider ignores prompt=login: auth_time is from before this test. " +
+			"People must sign out there before a step such as approving a terminal, and at a shared computer"
+	}
+	return "confirming: the sign-in is new. If this browser was signed in at the provider before, it asks again as it should"
+}
+
+func queryOf(address string) url.Values {
+	address, _, _ = strings.Cut(strings.Trim(address, " \t\r\"'<>"), "#")
+	_, text, _ := strings.Cut(address, "?")
+	query, _ := url.ParseQuery(text) // it has all that could be read
+	return query
+}
+
 // codeIn reads the address to which the provider has sent a browser back.
 func codeIn(pasted, state string) (string, error) {
-	pasted, _, _ = strings.Cut(strings.Trim(pasted, " \t\r\"'<>"), "#")
-	_, text, _ := strings.Cut(pasted, "?")
-	switch query, _ := url.ParseQuery(text); {
+	switch query := queryOf(pasted); {
 	case query.Has("error"):
 		return "", fmt.Errorf("the provider has refused the sign-in: %.400s", cli.OneLine(query.Get("error")+" "+query.Get("error_description")))
 	case query.Get("code") == "":
@@ -101,7 +143,8 @@ func (f *ssoFlags) printVerdict(v *wire.TrialVerdict) {
 func describeVerdict(v *wire.TrialVerdict) string {
 	switch code := chat.Code(v.GetCode()); {
 	case code == chat.NotAdmitted && v.GetAccount() != "":
-		return "refused: the suspended account " + v.GetAccount() + " has this person's name. If this is somebody else, an invite lets them in"
+		return "refused: the suspended account " + v.GetAccount() + " has this person's name, or was offboarded with this address. " +
+			"An invite lets a namesake in"
 	case code == chat.NotAdmitted:
 		return "refused: no allowed domain or group matches. A new person can still get in with an invite"
 	case code == chat.RegistrationClosed:

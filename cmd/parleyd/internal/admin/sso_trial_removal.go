@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/internal/openid"
+	"parley/realnet/wire"
+)
+
+// A token that works says nothing about a removal: some providers go on renewing for a disabled person. So sso test
+// names a time only after it has seen one. Only --removal waits for that, because scripts give one line, even at a terminal.
+
+// checkRenewals goes on from the reply to the sign-in, which the server has renewed once.
+func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
+	renewed := first.GetRefresh()
+	switch {
+	case renewed == nil:
+		fmt.Fprintln(t.io.Out, "removal: the provider gives no refresh token. So people sign in again each day, "+
+			"and somebody who is removed there stays for up to a day. "+
+			cmp.Or(t.scopeAdvice(), "Allow the scope offline_access at the provider"))
+		if removal {
+			return errors.New("a removal cannot be tried without a refresh token")
+		}
+		return nil
+	case renewed.GetCode() != "" && first.GetSignIn().GetCode() == "":
+		fmt.Fprintln(t.io.Out, "\nAfter a renewal:")
+		t.printVerdict(renewed)
+		return fmt.Errorf("the provider names other claims when it renews a sign-in, so people would be signed out after %v",
+			refreshInterval(t.provider))
+	}
+	var dead *wire.ProviderReply
+	if first.GetToken() != "" { // an older server gives none
+		t.printLifetime(lifeOf(first))
+		dead = t.tryDeadToken(ctx)
+		fmt.Fprintln(t.io.Err, describeDeadToken(dead))
+	}
+	if t.provider.Everybody {
+		fmt.Fprintln(t.io.Err, "warning:", everybodyWarning)
+	}
+	switch {
+	case !removal:
+		fmt.Fprintln(t.io.Out, "removal: the refresh token works. A removal was not tried: parleyd sso test --removal leads through one")
+		return nil
+	case dead == nil:
+		return errors.New("the server runs an older version, which cannot try a removal: restart it with this one")
+	}
+	return t.tryRemoval(ctx, first, dead)
+}
+
+// scopeAdvice is empty if Parley has asked for a lasting token.
+func (t trial) scopeAdvice() string {
+	scopes := strings.Fields(t.asked.Get("scope"))
+	if !openid.LacksOffline(t.provider.Issuer, scopes) {
+		return ""
+	}
+	return "Parley has not asked for offline_access, which some providers allow and do not list. Try parleyd sso set --scopes " +
+		strings.Join(append(scopes, "offline_access"), ",")
+}
+
+// lifeOf is how long the token of a reply lasts, or 0 if the provider has not said.
+func lifeOf(r *wire.ProviderReply) time.Duration {
+	return time.Duration(cmp.Or(r.GetRefresh().GetTokenLifeSec(), r.GetSignIn().GetTokenLifeSec())) * time.Second
+}
+
+func (t trial) printLifetime(life time.Duration) {
+	switch every := refreshInterval(t.provider); {
+	case life == 0:
+		fmt.Fprintf(t.io.Err, "lifetime: the provider does not say how long its refresh token lasts. It must last more than %s\n", every)
+	case life < 2*time.Duration(t.provider.RefreshNs()):
+		fmt.Fprintf(t.io.Err, "warning: the refresh token lasts only %s, so Parley renews it sooner than --refresh-every %s. "+
+			"An outage of %s can make people sign in again\n", shortDuration(life), every, shortDuration(life/2))
+	default:
+		fmt.Fprintln(t.io.Err, "lifetime: the provider says that the refresh token lasts", shortDuration(life))
+	}
+	if advice := t.scopeAdvice(); advice != "" {
+		fmt.Fprintln(t.io.Err, "warning: the token may end with the person's session at the provider.", advice)
+	}
+}
+
+// tryDeadToken makes a token up. To revoke or replay the real one would end the person's other tokens at some providers.
+func (t trial) tryDeadToken(ctx context.Context) *wire.ProviderReply {
+	reply, err := askProvider(ctx, t.data, &wire.ProviderRequest{Renew: rand.Text()})
+	if err != nil {
+		return &wire.ProviderReply{Failure: uint32(chat.TokenUnanswered), Reason: err.Error()}
+	}
+	return reply
+}
+
+func failureOf(r *wire.ProviderReply) chat.TokenFailure { return chat.TokenFailure(r.GetFailure()) }
+
+var httpStatus = regexp.MustCompile(`status \d{3}`)
+
+// answerIn leaves out Parley's own words before the provider's.
+func answerIn(r *wire.ProviderReply) string {
+	reason := cli.OneLine(r.GetReason())
+	if at := httpStatus.FindStringIndex(reason); at != nil && !strings.Contains(reason, "UserInfo") {
+		return reason[at[0]:]
+	}
+	return reason
+}
+
+func describeDeadToken(r *wire.ProviderReply) string {
+	switch failureOf(r) {
+	case 0:
+		return "warning: the provider has renewed a made-up token, so its renewals prove nothing"
+	case chat.TokenUnanswered:
+		return fmt.Sprintf("warning: a dead token gets no refusal (%s). Parley takes that for an outage", answerIn(r))
+	case chat.TokenRefused:
+		return fmt.Sprintf("dead token: a made-up one gets %q. Parley believes such a refusal if it lasts, "+
+			"and other accounts are renewed", answerIn(r))
+	}
+	return fmt.Sprintf("dead token: a made-up one gets %q, which is a clear refusal", answerIn(r))
+}
+
+// tryRemoval lets a person at a terminal try again, because a provider may need a moment, or another kind of removal.
+func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
+	fmt.Fprintln(t.io.Err, "\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
+	token, life, renewedAt := first.GetToken(), lifeOf(first), time.Now()
+	if _, err := cli.PromptLine(ctx, t.io, "", false); err != nil {
+		return err
+	}
+	for {
+		reply, err := askProvider(ctx, t.data, &wire.ProviderRequest{Renew: token})
+		if err != nil {
+			return err
+		}
+		token = reply.GetToken()
+		if failureOf(reply) == 0 {
+			life, renewedAt = lifeOf(reply), time.Now()
+		}
+		if failureOf(reply) == chat.TokenExpired || life != 0 && time.Since(renewedAt) >= life {
+			return errors.New("the token has expired meanwhile, so the trial shows nothing: begin again")
+		}
+		text, seen := t.judgeRemoval(ctx, first, dead, reply)
+		fmt.Fprintln(t.io.Out, "removal:", text)
+		if seen {
+			return nil
+		}
+		if !t.agrees(ctx, "Ask the provider again?") {
+			return errors.New("the trial has seen no removal")
+		}
+	}
+}
+
+// judgeRemoval says what the leader would make of the renewal in r.
+func (t trial) judgeRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
+	const effect = "Somebody who is removed in this way loses all devices within about "
+	const condition = ", if other accounts are renewed meanwhile"
+	every := time.Duration(t.provider.RefreshNs())
+	noRuleMatches := chat.Code(r.GetRefresh().GetCode()) == chat.NotAdmitted && r.GetRefresh().GetAccount() == ""
+	switch failure := failureOf(r); {
+	case noRuleMatches && first.GetSignIn().GetCode() == "":
+		return "seen: no allowed domain or group matches any more. " + effect + shortDuration(every), true
+	case failure == 0:
+		return "not seen: the provider still renews the token, so somebody who is removed in this way stays signed in. " +
+			"Delete the person there, revoke their tokens, or take them out of a group that --allow-group names", false
+	case !failure.IsRefusal() || t.answersOtherwise(ctx, dead):
+		return fmt.Sprintf("not seen: this looks like an outage (%s)", answerIn(r)), false
+	case failure == chat.TokenRefused:
+		every *= 3
+	}
+	return fmt.Sprintf("seen: the provider answers %q. %s", answerIn(r), effect+shortDuration(every)+condition), true
+}
+
+// answersOtherwise reports whether a dead token now gets another status than before. The trial has no second account
+// with which to tell a refusal from an outage.
+func (t trial) answersOtherwise(ctx context.Context, before *wire.ProviderReply) bool {
+	return httpStatus.FindString(t.tryDeadToken(ctx).GetReason()) != httpStatus.FindString(before.GetReason())
+}

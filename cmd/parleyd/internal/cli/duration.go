@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+// DurationFlag is pflag's DurationVar, but also takes days, as the cluster's settings do.
+func DurationFlag(flags *pflag.FlagSet, p *time.Duration, name string, value time.Duration, usage string) {
+	*p = value
+	flags.Var((*duration)(p), name, usage)
+}
+
+type duration time.Duration
+
+func (*duration) Type() string { return "duration" }
+
+func (d *duration) String() string {
+	if *d == 0 {
+		return "0" // for which the help shows no default
+	}
+	return time.Duration(*d).String()
+}
+
+func (d *duration) Set(text string) error {
+	text = strings.TrimSpace(text)
+	number, rest, hasDays := strings.Cut(text, "d")
+	if days, err := strconv.ParseUint(number, 10, 16); hasDays && err == nil {
+		text = strconv.FormatUint(24*days, 10) + "h" + rest
+	}
+	parsed, err := time.ParseDuration(text)
+	if err != nil {
+		return errors.New("want a duration such as 90s, 30m, 12h or 1d")
+	}
+	*d = duration(parsed)
+	return nil
+}
