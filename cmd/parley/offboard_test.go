@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
@@ -45,4 +47,41 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("bob", exit.Usage, "user offboard ada", `(?s)builds in #ops +goes to bob.*--yes`)
 	p.prints("bob", 0, "user offboard ada --yes", `(?s)^ada is offboarded.*need a new token: digest`)
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"owners":\["bob"\].*"hooks":\[\],"bots":\[\]`)
+}
+
+// Offboarding names the invites of others and ends them, and says whether the next owner is in a room.
+func TestOffboardingClosesWaysBack(t *testing.T) {
+	p := newInProcess(t)
+	p.operator(chat.SetRole{Name: "bob", Admin: true})
+	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xab}, Uses: 50, LifeNs: chat.MaxInviteLifeNs})
+	p.as("ada", 0, "room create plans")
+	p.prints("bob", 0, "user offboard ada --dry-run", `bob is not a member of .*#plans`)
+	p.as("bob", 0, "room join plans")
+	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +goes to bob\n.*ab000000.*--end-invites`)
+	p.prints("bob", 0, "user suspend ada", `(?s)ab000000.*registration is open`)
+	p.prints("bob", exit.Usage, "user offboard ada --yes --refuse-address ada", "not an address")
+	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com", "this ends 1 open invite")
+	p.prints("bob", 0, "user offboard ada --dry-run --json", `"other_invites":\[\]`)
+	p.prints("bob", 0, "actions", "refusing their addresses")
+}
+
+// The conversation with a deleted account opens by its name, but takes no more messages.
+func TestDeletedPartnerStaysReadable(t *testing.T) {
+	p := newInProcess(t)
+	file := filepath.Join(t.TempDir(), "contract.txt")
+	ok(t, os.WriteFile(file, []byte("signed"), 0o600))
+	p.as("ada", 0, "send bob --file "+file+" the contract")
+	p.as("bob", 0, "send ada oops")
+	p.as("bob", 0, "pin ada 1")
+	p.as("ada", 0, "delete-account --yes")
+	for _, line := range []string{"history ada", "history ada --thread 1", "files ada", "pins ada", "search contract --in ada"} {
+		p.prints("bob", 0, line, "contract")
+	}
+	p.prints("bob", 0, "download ada 1 --output -", "^signed")
+	for _, line := range []string{"unread ada", "unsend ada 2", "report ada 1 rude"} {
+		p.as("bob", 0, line)
+	}
+	for _, line := range []string{"send ada hello", "history ada:1", "history nobody"} {
+		p.prints("bob", exit.NoSuch, line, "E_NO_SUCH_USER")
+	}
 }

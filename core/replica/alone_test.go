@@ -83,7 +83,7 @@ func (a *alone) open() {
 		a.t.Fatal(err)
 	}
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
-		BroadcastBytes: a.broadcast, UseReserve: a.useReserve, TakeBursts: a.takeBursts}
+		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -168,3 +168,22 @@ func TestNewAccountWaitsForItsName(t *testing.T) {
 		}
 	}
 }
+
+// Below level Continuity it is the leader that keeps a reset link from linking an identity outside the rules.
+func TestLeaderChecksResetLinks(t *testing.T) {
+	a, code := start(t, withPasswords), chat.InviteHash{1}
+	a.signup(1, "ada")
+	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+	a.call(replica.Call{Query: replica.Require{Level: chat.Upkeep}})
+	a.wait(2 * time.Second)
+	a.operator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "p", Groups: []string{"chat"}}})
+	a.operator(chat.CreateReset{Name: "ada", Hash: code, LifeNs: int64(time.Hour)})
+	signIn := func(n byte, group string) replica.Reply {
+		a.provider.answer.Claims = chat.Claims{Subject: group, Groups: []string{group}}
+		call := signInCall(n, chat.ByProvider)
+		call.Invite = code
+		return a.call(call)
+	}
+	a.want(signIn(3, "family"), session.Rejected, string(chat.NotAdmitted))
+	a.want(signIn(4, "chat"), session.Applied, "")
+}

@@ -51,6 +51,8 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
 	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
 	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them", overview.Count(b.Groups, "group"), b.Name)
+	say(change >= Deletion && b.Suspended,
+		"if your team uses company sign-in, it no longer refuses %s afterwards: remove them at the provider first", b.Name)
 	say(change == Erasure && b.Reports > 0, "this closes %s by or about %s", overview.Count(b.Reports, "open report"), b.Name)
 	return append(lines, ofAdministrator(b, command)...)
 }

@@ -23,12 +23,17 @@ const Help = `Show what NAME leaves behind, ask, and then do all of this in one 
   webhooks  They go to that person, and keep their URLs.
   bots      The tokens that NAME got are revoked.
 
+It also names the open invites of others, with which NAME could join again. --end-invites ends them afterwards.
+With company sign-in, --refuse-address keeps out somebody whose account is not linked.
+
 Messages stay. NAME may be suspended or deleted already. The command can be repeated, for example after a
 failover, or with another --to for the rooms that are left. It needs feature level 8; --dry-run does not.`
 
 // Options holds the flags of user offboard.
 type Options struct {
 	DryRun, Yes bool
+	EndInvites  bool
+	addresses   []string
 	choices     chat.Offboard
 }
 
@@ -38,14 +43,42 @@ func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke the webhooks instead of handing them over")
 	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false, "let the bots keep their tokens, although NAME can use them")
 	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive the rooms that get no owner")
+	fl.BoolVar(&o.EndInvites, "end-invites", false, "also end the open invites that others have made")
+	fl.StringSliceVar(&o.addresses, "refuse-address", nil,
+		"company sign-in refuses `ADDRESS` until NAME is resumed or deleted; can be repeated; needs feature level 9")
 	fl.BoolVar(&o.DryRun, "dry-run", false, "only show what would happen")
 	fl.BoolVar(&o.Yes, "yes", false, "do not ask")
 }
 
-// Command returns the command that offboards the account that was looked up.
-func (o *Options) Command(b *chat.Belongings) chat.Offboard {
-	c := o.choices
-	return chat.Offboard{Name: b.Name, UID: b.UID, To: strings.TrimPrefix(c.To, "@"), EndHooks: c.EndHooks, KeepTokens: c.KeepTokens, ArchiveRooms: c.ArchiveRooms}
+// To is the account that --to names, or empty.
+func (o *Options) To() string { return strings.TrimPrefix(o.choices.To, "@") }
+
+// Command returns the command that offboards the account that was looked up. An error is one of usage.
+func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
+	c := chat.Offboard{
+		Name: b.Name, UID: b.UID, To: o.To(), Refuse: strings.Join(each(o.addresses, strings.TrimSpace), ","),
+		EndHooks: o.choices.EndHooks, KeepTokens: o.choices.KeepTokens, ArchiveRooms: o.choices.ArchiveRooms,
+	}
+	if c.Refuse != "" && b.Deleted {
+		return c, fmt.Errorf("--refuse-address: %s is deleted, so remove the person at the provider instead", b.Name)
+	}
+	if err := c.CheckAddresses(); err != nil {
+		return c, fmt.Errorf("--refuse-address: %w", err)
+	}
+	return c, nil
+}
+
+// PlanForPipe is Plan in the words that scripts know. The notes say of which rooms the next owner is a member.
+func PlanForPipe(b *chat.Belongings, c chat.Offboard) (plan, notes []string) {
+	if len(b.WithTo) > 0 {
+		notes = append(notes, c.To+" is a member of "+list(b.WithTo))
+	}
+	if len(b.WithoutTo) > 0 {
+		notes = append(notes, c.To+" is not a member of "+list(b.WithoutTo))
+	}
+	plain := *b
+	plain.WithTo, plain.WithoutTo = nil, nil
+	return Plan(&plain, c), notes
 }
 
 // Plan has a line for each thing that an account has, with what the command does to it.
@@ -53,7 +86,7 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	rows := [][]string{{"account", b.Name, accountFate(b)}}
 	add := func(cells ...string) { rows = append(rows, cells) }
 	for _, r := range b.Rooms {
-		add(either(r.Private, "private room", "room"), r.Name, roomFate(r, c))
+		add(either(r.Private, "private room", "room"), r.Name, roomFate(b, r, c))
 	}
 	for _, h := range b.Hooks {
 		add("webhook", hookName(h), either(c.EndHooks, "is revoked", either(c.To == "", "needs --to or --end-hooks", "goes to "+c.To+", with the same URL")))
@@ -73,6 +106,9 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	for _, d := range b.Devices {
 		add("device", fmt.Sprintf("%q", d.Label), "is logged out")
 	}
+	if c.Refuse != "" {
+		add("address", fmt.Sprintf("%q", c.Refuse), "is refused at company sign-in")
+	}
 	if b.More {
 		add("more", "", "is not listed, and is treated alike")
 	}
@@ -87,13 +123,17 @@ func accountFate(b *chat.Belongings) string {
 	return either(b.Suspended, "stays suspended", "will be suspended") + role
 }
 
-func roomFate(r chat.RoomOverview, c chat.Offboard) string {
+func roomFate(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
 	otherwise := either(c.ArchiveRooms && !strings.EqualFold(r.Name, chat.General), "is archived, which stops its webhooks", "is managed by administrators")
 	switch {
 	case len(r.Owners) > 0:
 		return "stays with " + strings.Join(r.Owners, ", ")
 	case c.To == "" || r.Members == 1:
 		return otherwise
+	case slices.Contains(b.WithTo, r.Name):
+		return "goes to " + c.To
+	case slices.Contains(b.WithoutTo, r.Name):
+		return fmt.Sprintf("%s; %s is not a member", otherwise, c.To)
 	}
 	return fmt.Sprintf("goes to %s if %[1]s is a member, or else %s", c.To, otherwise)
 }
@@ -117,7 +157,9 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 		lines = append(lines, fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
 			c.Name, command("bot list")))
 	}
-	lines = append(lines, fmt.Sprintf("if your team uses company sign-in, remove %s at the provider too. If they are not linked and have another name there, they may get a new account", c.Name))
+	lines = append(lines, fmt.Sprintf("if your team uses company sign-in, remove %s at the provider too", c.Name)+
+		either(c.Refuse != "", "", ". If they are not linked and have another name there, they may get a new account"+
+			either(before.Deleted, "", ", unless you repeat this with --refuse-address")))
 	if before.Admin {
 		lines = append(lines, fmt.Sprintf("the setting contact tells people whom to ask for a reset link. If it names %s, change it", c.Name))
 	}
@@ -158,6 +200,10 @@ type Listed struct {
 
 	BotHooks      []listedHook `json:"bot_hooks"`
 	UncheckedBots []string     `json:"unchecked_bots"`
+
+	OtherInvites   []invites.Listed `json:"other_invites"`
+	RoomsWithTo    []string         `json:"rooms_with_to"`
+	RoomsWithoutTo []string         `json:"rooms_without_to"`
 }
 
 type listedHook struct {
@@ -167,7 +213,7 @@ type listedHook struct {
 }
 
 // Describe gives belongings their form for JSON.
-func Describe(b *chat.Belongings, ofBots BotHooks) Listed {
+func Describe(b *chat.Belongings, ofBots BotHooks, back WaysBack) Listed {
 	describeHook := func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
 	return Listed{
 		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")), Admin: b.Admin, LastAdmin: b.LastAdmin,
@@ -179,6 +225,8 @@ func Describe(b *chat.Belongings, ofBots BotHooks) Listed {
 		Bots:  append([]string{}, b.Bots...), OtherBots: append([]string{}, b.OtherBots...),
 		Invites: each(b.Invites, invites.Describe), ResetLinks: b.ResetLinks, Devices: overview.Devices(b.Devices), More: b.More,
 		BotHooks: each(ofBots.hooks, describeHook), UncheckedBots: append([]string{}, ofBots.unchecked...),
+		OtherInvites: each(back.Invites, invites.Describe),
+		RoomsWithTo:  append([]string{}, b.WithTo...), RoomsWithoutTo: append([]string{}, b.WithoutTo...),
 	}
 }
 

@@ -82,6 +82,9 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	now := "Nothing is that old yet."
 	if p.Messages > 0 {
 		now = "This erases " + Erased(p) + " now."
+		if p.Pins > 0 {
+			now += " That includes " + Count(p.Pins, "pinned message") + "."
+		}
 	} else if p.Imported > 0 {
 		now = "This erases nothing now."
 	}
@@ -137,9 +140,10 @@ type Preview struct {
 	Conversations uint64 `json:"conversations"`
 	Files         int64  `json:"files"`
 	FileBytes     int64  `json:"file_bytes"`
+	Pins          uint64 `json:"pins,omitempty"` // only counted for a retention
 }
 
 // PreviewOf gives the numbers of a preview.
 func PreviewOf(p chat.Preview) Preview {
-	return Preview{p.Messages, p.Conversations, p.Files.Files, p.Files.Bytes}
+	return Preview{p.Messages, p.Conversations, p.Files.Files, p.Files.Bytes, p.Pins}
 }

@@ -72,3 +72,35 @@ func TestOffboardingDeletedAccount(t *testing.T) {
 	ada.sees("#dialog-title", "lea is offboarded")
 	postTo(t, url, `{"text":"two"}`, http.StatusNotFound)
 }
+
+// Offboarding offers to end the team's invite, and says where the next owner is a member.
+func TestOffboardingClosesWaysBack(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	lea := c.named("lea", "Lea Brandt")
+	lea.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}})
+	c.give(chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 49, LifeNs: chat.MaxInviteLifeNs})
+
+	ada.clicks("Administration", "Lea Brandt", "Offboard")
+	ada.sees("#dialog", "ada is not a member of #ops")
+	ada.clicks("End the invite by an operator, with 49 uses left", "Offboard")
+	ada.sees("#dialog-title", "lea is offboarded")
+	ada.clicks("Done", "Lea Brandt", "Offboard")
+	ada.sees("#dialog", "stays suspended")
+	ada.until("!document.getElementById('dialog').textContent.includes('49 uses')")
+}
+
+// The conversation with a deleted account can be searched by that account's name.
+func TestSearchInDeletedPartner(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	lea := c.named("lea", "Lea Brandt")
+	lea.do(chat.Send{To: "ada", Body: "the contract"})
+	ada.sees("nav", "Lea Brandt")
+	lea.do(chat.DeleteAccount{}, password)
+	ada.until("!document.getElementById('search').click()")
+	ada.submit("words", "contract in:@lea")
+	ada.sees(".hits", "the contract")
+}

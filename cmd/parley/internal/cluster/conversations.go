@@ -19,7 +19,7 @@ import (
 
 // CheckConversation refuses what can name no account, room or group.
 func CheckConversation(name string) error {
-	if !format.ValidConversation(chat.ParseWhere(name).Name) {
+	if !format.ValidConversation(chat.ParseWhere(name).Name) && !format.ValidName(parsePartner(name).Name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}
 	return nil
@@ -30,7 +30,8 @@ func (s *Session) WholeName(name string) string {
 	return format.WholeGroup(name, s.Profile.Device.Account)
 }
 
-// Query is Ask, with the details that a refusal may name. The plain names of a closed group read that group.
+// Query is Ask, with the details that a refusal may name. The plain names of a closed group read that group,
+// and the name of a deleted account reads the conversation with it.
 func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details) (replica.Reply, error) {
 	reply, err := s.Ask(ctx, q)
 	if err != nil && reply.Code != "" && reply.Code != "E_NO_SESSION" { // Ask has said who ended the device
@@ -41,7 +42,7 @@ func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details)
 	}
 	closed := s.closedGroups(ctx, d.Name, err)
 	if len(closed) == 0 {
-		return reply, err
+		return s.askDeletedPartner(ctx, q, d.Name, reply, err)
 	}
 	if q = readdressed(q, closed[0]); q == nil || len(closed) > 1 {
 		return reply, problem.ClosedGroup(closed...)

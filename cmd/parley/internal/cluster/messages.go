@@ -63,6 +63,11 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 			q.WithoutReplies = false
 			continue
 		}
+		id, err := s.deletedPartner(ctx, q.With, err)
+		if id != 0 {
+			q.With, q.Conversation = "", id
+			continue
+		}
 		if err != nil {
 			return nil, last, err
 		}

@@ -224,7 +224,15 @@ func (s *Session) Policy(ctx context.Context) (client.ServerPolicy, error) {
 
 // Decide has the cluster decide a command. A refusal is a problem; d names what it may mention.
 func (s *Session) Decide(ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string) (replica.Reply, error) {
-	return s.Await(ctx, client.Request{Command: cmd}, d, passwords)
+	reply, err := s.Await(ctx, client.Request{Command: cmd}, d, passwords)
+	if inConversation(cmd, 0) == nil {
+		return reply, err
+	}
+	id, err := s.deletedPartner(ctx, d.Name, err)
+	if id == 0 {
+		return reply, err
+	}
+	return s.Await(ctx, client.Request{Command: inConversation(cmd, id)}, d, passwords)
 }
 
 // Await is Decide for any request, such as a retry or a command with a key.

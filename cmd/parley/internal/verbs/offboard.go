@@ -11,6 +11,7 @@ import (
 	"parley/cmd/internal/departure"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
@@ -39,36 +40,84 @@ func offboardCommand(a *app.App) *cobra.Command {
 			if !o.DryRun {
 				return runPlan(cmd.Context(), a, planOffboard(name, &o), cluster.Consent{Yes: o.Yes})
 			}
-			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-				p, err := planOffboard(name, &o)(ctx, s)
-				r.Add(p.Object, strings.Join(p.Warning, "\n"))
-				return r, err
-			})
+			return runSingle(cmd.Context(), a, showOffboarding(name, &o))
 		},
 	}
 	o.AddFlags(cmd.Flags(), "hand rooms and webhooks to `NAME`; without it, to you")
 	return cmd
 }
 
+// offboarding is what was looked up for a departure.
+type offboarding struct {
+	before   *chat.Belongings
+	cmd      chat.Offboard
+	ofBots   departure.BotHooks
+	back     departure.WaysBack
+	namesake []string // the warning about who takes over
+}
+
+func lookUpOffboarding(ctx context.Context, s *cluster.Session, name string, o *departure.Options) (*offboarding, error) {
+	to := cmp.Or(o.To(), s.Profile.Device.Account)
+	q := replica.ListBelongings{Name: name, To: strings.ToValidUTF8(to, "?")}
+	reply, err := s.Query(ctx, q, problem.Details{Name: name})
+	b, err := listOf(reply.Belongings, err)
+	if err != nil {
+		return nil, err
+	}
+	if b.UID == s.Profile.Device.UID {
+		p := problem.Refusal(0, string(chat.Yourself), problem.Details{Name: name}).Local()
+		p.Hint = "another administrator can do it. If you are the only one, appoint your successor first: parley user role NAME admin"
+		return nil, p
+	}
+	cmd, err := o.Command(b)
+	if err != nil {
+		return nil, problem.Usage("%v", err)
+	}
+	cmd.To = to
+	namesake, err := checkHandover(ctx, s, cmd)
+	ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings { return tryBelongings(ctx, s, bot) })
+	return &offboarding{b, cmd, ofBots, waysBack(ctx, s, b), namesake}, err
+}
+
+func (f *offboarding) object() belongingsJSON {
+	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.ofBots, f.back)}
+}
+
+// lines adds the notes that belong to a plan.
+func (f *offboarding) lines(plan []string) []string {
+	return append(safeLines(append(plan, f.ofBots.Notes(f.cmd.Name, ownCommand)...)), f.namesake...)
+}
+
+func showOffboarding(name string, o *departure.Options) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		f, err := lookUpOffboarding(ctx, s, name, o)
+		if err != nil {
+			return r, err
+		}
+		plan, notes := departure.PlanForPipe(f.before, f.cmd)
+		if s.Painter().People {
+			plan, notes = departure.Plan(f.before, f.cmd), nil
+		}
+		r.Add(f.object(), strings.Join(f.lines(plan), "\n"))
+		r.Notes = safeLines(append(notes, f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand)...))
+		return r, nil
+	}
+}
+
 func planOffboard(name string, o *departure.Options) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
-		b, err := askBelongings(ctx, s, name)
+		f, err := lookUpOffboarding(ctx, s, name, o)
 		if err != nil {
 			return cluster.Plan{}, err
 		}
-		if b.UID == s.Profile.Device.UID {
-			p := problem.Refusal(0, string(chat.Yourself), problem.Details{Name: name}).Local()
-			p.Hint = "another administrator can do it. If you are the only one, appoint your successor first: parley user role NAME admin"
-			return cluster.Plan{}, p
+		if o.EndInvites && f.back.Unknown {
+			return cluster.Plan{}, &problem.Error{
+				Exit: exit.Refused, Text: "the open invites could not be listed: nothing was changed", Hint: "try again",
+			}
 		}
-		cmd := o.Command(b)
-		cmd.To = cmp.Or(cmd.To, s.Profile.Device.Account)
-		warning, err := checkHandover(ctx, s, cmd)
-		ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings { return tryBelongings(ctx, s, bot) })
-		notes := ofBots.Notes(b.Name, ownCommand)
-		plan := safeLines(append(departure.Plan(b, cmd), notes...))
-		return cluster.Plan{Warning: append(plan, warning...), Object: belongingsJSON{1, "belongings", departure.Describe(b, ofBots)},
-			Question: "Offboard " + safe.Text(b.Name) + "?", Do: offboard(b, cmd, notes)}, err
+		back := safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
+		return cluster.Plan{Warning: append(f.lines(departure.Plan(f.before, f.cmd)), back...), Object: f.object(),
+			Question: "Offboard " + safe.Text(f.cmd.Name) + "?", Do: f.job(o.EndInvites)}, nil
 	}
 }
 
@@ -88,21 +137,61 @@ func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (
 	return warningLines(s.Painter().Recreated(cmd.To, lookUpBriefly(ctx, s, cmd.To).Namesake)), nil
 }
 
-func offboard(before *chat.Belongings, cmd chat.Offboard, notes []string) cluster.Job {
+func (f *offboarding) job(endInvites bool) cluster.Job {
+	before, cmd := f.before, f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: cmd.Name})
+		if err == nil && endInvites {
+			err = revokeAll(ctx, s, f.back.Invites)
+		}
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
 		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}, safe.Text(cmd.Name)+" is offboarded.")
+		notes := append(f.ofBots.Notes(cmd.Name, ownCommand), dismissFromWarningRoom(ctx, s, cmd.Name)...)
 		r.Notes = safeLines(append(departure.ToDo(before, tryBelongings(ctx, s, cmd.Name), cmd, ownCommand), notes...))
 		return r, nil
 	}
 }
 
-func askBelongings(ctx context.Context, s *cluster.Session, name string) (*chat.Belongings, error) {
-	reply, err := s.Query(ctx, replica.ListBelongings{Name: name}, problem.Details{Name: name})
-	return listOf(reply.Belongings, err)
+func revokeAll(ctx context.Context, s *cluster.Session, list []chat.OpenInvite) error {
+	for _, v := range list {
+		if _, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{}); err != nil {
+			s.Note("the account is offboarded, but some invites may still be open: repeat the command")
+			return err
+		}
+	}
+	return nil
+}
+
+func waysBack(ctx context.Context, s *cluster.Session, b *chat.Belongings) departure.WaysBack {
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	invites, _ := s.Link.Ask(ctx, replica.ListInvites{}, false)
+	settings, _ := s.Link.Ask(ctx, replica.ListSettings{}, false)
+	if invites.Invites == nil || settings.Settings == nil {
+		return departure.WaysBack{Unknown: true}
+	}
+	return departure.FindWaysBack(b, invites.Invites.Open, settings.Settings.Settings)
+}
+
+// dismissFromWarningRoom follows a demotion. It does below level Continuity what the servers do from then on.
+func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string) (notes []string) {
+	if s.Settings.Record != "" { // no history with a call in that room can be checked
+		return nil
+	}
+	room := chat.Where{Name: chat.WarningRoom}
+	brief, cancel := s.Briefly(ctx)
+	defer cancel()
+	reply, _ := s.Link.Ask(brief, replica.ListMembers{Room: room}, false)
+	isDemoted := func(m chat.RoomMember) bool { return format.SameName(m.Name, name) }
+	if reply.Listing == nil || !slices.ContainsFunc(reply.Listing.Members, isDemoted) {
+		return nil
+	}
+	if _, err := s.Decide(ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: room, User: name}, problem.Details{}); err != nil {
+		return []string{departure.InWarningRoom(name)}
+	}
+	return nil
 }
 
 // tryBelongings gives nil if no answer comes soon, or the server is older. It is for notes, on which no change must depend.
@@ -115,7 +204,12 @@ func tryBelongings(ctx context.Context, s *cluster.Session, name string) *chat.B
 
 // consequences describes what a change will do to an account's belongings. Call it before the change.
 func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
-	return safeLines(departure.Consequences(tryBelongings(ctx, s, name), change, ownCommand))
+	b := tryBelongings(ctx, s, name)
+	notes := departure.Consequences(b, change, ownCommand)
+	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
+		notes = append(notes, waysBack(ctx, s, b).Notes(b.Name, false, ownCommand)...)
+	}
+	return safeLines(notes)
 }
 
 // warnOfOwnDeletion comes before the question whether to delete one's account.

@@ -90,7 +90,7 @@ func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *pas
 
 func roleCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
-		Long: `Make NAME an administrator, a member or a guest. A demoted administrator's invites end.
+		Long: `Make NAME an administrator, a member or a guest. A demoted administrator leaves #parley, and their invites end.
 A guest sees only its rooms and the people in them. An account that becomes one stays in its rooms.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) != 2 || !overview.IsRole(list[1]) {
@@ -102,6 +102,9 @@ A guest sees only its rooms and the people in them. An account that becomes one 
 				}
 				set := chat.SetRole{Name: name, Guest: list[1] == "guest"}
 				err := restrictUser(cmd.Context(), s, set, departure.Demotion, render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
+				if err == nil {
+					noteAll(s, dismissFromWarningRoom(cmd.Context(), s, name))
+				}
 				if err == nil && set.Guest {
 					s.Note("%s", overview.GuestNote(name))
 				}

@@ -1,14 +1,20 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
+
+	"golang.org/x/term"
 
 	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
@@ -19,17 +25,26 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	cmd := f.leaving.Command(before)
+	cmd, err := f.leaving.Command(before)
+	if err != nil {
+		return cli.Usage("%v", err)
+	}
 	if err := f.checkHandover(ctx, cmd); err != nil {
 		return err
 	}
 	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
 	notes := ofBots.Notes(cmd.Name, f.command)
-	plan := strings.Join(append(departure.Plan(before, cmd), notes...), "\n")
+	back := f.waysBack(ctx, before)
+	listed, backNotes := departure.Describe(before, ofBots, back), back.Notes(cmd.Name, f.leaving.EndInvites, f.command)
 	if f.leaving.DryRun {
-		return f.printDeparture(before, ofBots, plan)
+		plan, members := f.dryPlan(before, cmd)
+		defer f.tell(append(members, backNotes...))
+		return f.printDeparture(listed, strings.Join(append(plan, notes...), "\n"))
 	}
-	fmt.Fprintln(f.io.Err, plan)
+	fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(departure.Plan(before, cmd), notes, backNotes), "\n"))
+	if f.leaving.EndInvites && back.Unknown {
+		return cli.Fail(cli.ExitNo, errors.New("the open invites could not be listed: nothing was changed"), "try again")
+	}
 	if len(before.Hooks) > 0 && cmd.To == "" && !cmd.EndHooks {
 		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name), "add --to NAME to hand them over, or --end-hooks")
 	}
@@ -45,14 +60,55 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return err
 	}
 	after, _ := f.belongings(ctx, cmd.Name) // it is done all the same
-	err = f.printDeparture(before, ofBots, cmd.Name+" is offboarded")
+	err = f.printDeparture(listed, cmd.Name+" is offboarded")
 	f.tell(append(departure.ToDo(before, after, cmd, f.command), notes...))
+	f.tell(f.warningRoomNotes(ctx, before))
+	if f.leaving.EndInvites {
+		return cmp.Or(f.endInvites(ctx, back.Invites), err)
+	}
 	return err
 }
 
-func (f *userFlags) printDeparture(b *chat.Belongings, ofBots departure.BotHooks, text string) error {
+// dryPlan gives the plan for standard output, and notes for standard error.
+func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) (plan, notes []string) {
+	if out, isFile := f.io.Out.(*os.File); isFile && term.IsTerminal(int(out.Fd())) {
+		return departure.Plan(b, cmd), nil
+	}
+	return departure.PlanForPipe(b, cmd)
+}
+
+func (f *userFlags) waysBack(ctx context.Context, b *chat.Belongings) departure.WaysBack {
+	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
+	defer stop()
+	open, err := readInvites(ctx, f.data)
+	if err != nil {
+		return departure.WaysBack{Unknown: true}
+	}
+	settings, _ := cli.ReadSettings(ctx, f.data) // only for a note
+	return departure.FindWaysBack(b, open, settings)
+}
+
+func (f *userFlags) endInvites(ctx context.Context, list []chat.OpenInvite) error {
+	for _, v := range list {
+		if err := cli.Operate(ctx, f.data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
+			f.tell([]string{"some invites may still be open: repeat the command"})
+			return err
+		}
+	}
+	return nil
+}
+
+// warningRoomNotes is for an account that loses its role. An operator can take nobody out of a room.
+func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []string {
+	if !b.Admin || status.AskOwn(ctx, f.data).GetLevel() >= uint32(chat.Continuity) {
+		return nil
+	}
+	return []string{departure.InWarningRoom(b.Name)}
+}
+
+func (f *userFlags) printDeparture(listed departure.Listed, text string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun, "belongings": departure.Describe(b, ofBots)})
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun, "belongings": listed})
 	}
 	_, err := fmt.Fprintln(f.io.Out, text)
 	return err
@@ -80,13 +136,21 @@ func badHandover(name string) error {
 }
 
 func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongings, error) {
-	b, err := realnet.ReadBelongings(ctx, f.data, strings.ToValidUTF8(name, "?"))
+	b, err := realnet.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"), strings.ToValidUTF8(f.leaving.To(), "?"))
 	return b, cli.ExplainCallError(f.data, err)
 }
 
 // consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must not depend on it.
 func (f *userFlags) consequences(ctx context.Context, name string, change departure.Change) []string {
-	return departure.Consequences(f.tryBelongings(ctx, name), change, f.command)
+	b := f.tryBelongings(ctx, name)
+	if b == nil {
+		return nil
+	}
+	notes := departure.Consequences(b, change, f.command)
+	if change == departure.Demotion {
+		return append(notes, f.warningRoomNotes(ctx, b)...)
+	}
+	return append(notes, f.waysBack(ctx, b).Notes(b.Name, false, f.command)...)
 }
 
 // tryBelongings gives nil if no answer comes soon.

@@ -119,7 +119,7 @@ func (f *retentionFlags) showRoom(ctx context.Context, io cli.Stdio, room string
 
 // preview says what a retention would erase in a room, or with "" in the cluster.
 func (f *retentionFlags) preview(ctx context.Context, room string, seconds int64) (p chat.Preview, clusterSec int64, err error) {
-	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli()}
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli(), Pins: true}
 	if room == "" {
 		p, err = preview(ctx, f.data, q)
 		return p, p.Seconds, err

@@ -208,12 +208,13 @@ export async function offboard(name, uid) {
     throw new Error(
       `An account called ${b.name} exists. If you mean that one, choose it in the list. Otherwise see Webhooks, and the bots’ accounts.`,
     );
-  const botHooks = await renderBotHooks(b);
+  const { addressField, dismissFromWarnings, renderMembership, waysBack } = await directory();
+  const [botHooks, back] = await Promise.all([renderBotHooks(b), waysBack(b.name)]);
   if (!isShown()) return;
   dialog(
     `Offboard ${name}?`,
     form(
-      renderPlan(b, botHooks),
+      [...renderPlan(b, botHooks), back.node, addressField(b)],
       'Offboard',
       (values) => {
         const to = (values.to ?? '').trim().replace(/^@/, '');
@@ -224,12 +225,15 @@ export async function offboard(name, uid) {
           endHooks: 'endHooks' in values,
           keepTokens: 'keepTokens' in values,
           archiveRooms: 'archiveRooms' in values,
+          ...(values.refuse ? { refuse: values.refuse } : {}),
         };
         if (b.hooks.length > 0 && !to && !command.endHooks)
           throw Object.assign(new Error('Name who takes the webhooks over, or revoke them.'), { field: 'to' });
         const give = async () => {
           const isStillShown = thisDialog();
           await runNow({ offboard: command }, null, aboutMessage(reply));
+          await back.close();
+          if (b.admin) await dismissFromWarnings(name);
           Promise.all([askAbout([name]), loadConversations()]).catch(() => {}); // or the next refresh does it
           await showDone(b, command, isStillShown);
         };
@@ -238,6 +242,7 @@ export async function offboard(name, uid) {
       '.danger',
     ),
   );
+  if (b.rooms.length > 0) $('handover').after(renderMembership(name, $('dialog').querySelector('[name=to]')));
   offerCancel();
   $('dialog-title').focus(); // so that no key answers by accident
 }

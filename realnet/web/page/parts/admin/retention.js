@@ -3,7 +3,7 @@
 /** @import { Section } from './admin.js' */
 import { checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
-import { hasErasure } from '../../lib/state.js';
+import { hasErasure, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
@@ -78,7 +78,13 @@ export function retentionSection() {
 /** @param {Room | undefined} room @param {number} seconds */
 const preview = (room, seconds) =>
   askNow({
-    previewErasure: { kind: 'PREVIEW_KIND_RETENTION', name: room && nameOfRoom(room), seconds, dateMs: Date.now() },
+    previewErasure: {
+      kind: 'PREVIEW_KIND_RETENTION',
+      name: room && nameOfRoom(room),
+      seconds,
+      dateMs: Date.now(),
+      ...(state.hello.level >= 9 && { pins: true }),
+    },
   });
 
 /** @param {string} typed */
@@ -141,7 +147,7 @@ async function confirmRetention(room, seconds, inherited) {
   const isShown = thisDialog();
   const reply = await preview(room, seconds);
   if (!isShown()) return;
-  const { messages, conversations, imported } = reply.preview;
+  const { messages, conversations, imported, pins } = reply.preview;
   const inForce = room ? seconds || inherited : seconds;
   const where = room ? `in ${titleOf(room)}` : 'in all conversations, except rooms with a retention of their own';
   async function save() {
@@ -174,7 +180,12 @@ async function confirmRetention(room, seconds, inherited) {
     : [];
   confirm(
     `Keep messages for ${keptFor(inForce)}?`,
-    [el('b', now), ` From now on, messages and files are erased at that age ${where}. ${FINAL}`, ...staying],
+    [
+      el('b', now),
+      pins > 0 && ` That includes ${count(pins, 'pinned message')}.`,
+      ` From now on, messages and files are erased at that age ${where}. ${FINAL}`,
+      ...staying,
+    ],
     messages ? 'Erase and save' : 'Save',
     save,
   );

@@ -7,7 +7,7 @@ import { knowsLevel7, on, sleep, state } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
-import { linkTo, pushedMessage } from '../../chat/conversations.js';
+import { joined, linkTo, pushedMessage } from '../../chat/conversations.js';
 import { fetchAgain } from '../../chat/drafts.js';
 import { titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
@@ -61,7 +61,16 @@ export async function search({ words, in: here = '' }) {
   [typed, place] = [words, query.in ? '' : here];
   const box = theDialog().querySelector('[name=in]');
   if (box instanceof HTMLInputElement && !place) box.checked = false;
-  await load({ ...query, in: query.in || here });
+  const name = query.in || here;
+  await load({ ...query, in: name }).catch((error) => {
+    // The servers know the conversation with a deleted account only by its id, which they read behind a room's name.
+    const bare = name.replace(/^@/, '').toLowerCase();
+    const meant = query.in
+      ? joined().findLast((c) => c.name.toLowerCase().replace(' (deleted)', '') === bare)
+      : state.open;
+    if (error.code !== 'E_NO_SUCH_USER' || !name || !meant?.id) throw error;
+    return load({ ...query, in: `#direct:${meant.id}` });
+  });
 }
 
 // needFilters refuses where a server of version 0.2 would ignore the filters, and find too much.

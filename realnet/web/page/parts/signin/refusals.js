@@ -9,6 +9,7 @@ const REASONS = {
   unverified: 'Its e-mail address is not verified, or is not one of the company.',
   'groups-omitted':
     'It is in so many groups that the provider names none. An operator can admit by application roles instead.',
+  'refused-address': 'An administrator has shut its address out.',
   'suspended-name':
     'A suspended account here has the same name. If that is not yours, ask an administrator for an invite.',
 };

@@ -1,0 +1,59 @@
+package departure
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/cmd/internal/invites"
+	"parley/cmd/internal/overview"
+	"parley/core/chat"
+)
+
+// WaysBack are the ways in which somebody who is shut out can get a new account.
+type WaysBack struct {
+	Invites []chat.OpenInvite // all that others have made: nobody knows who has seen one
+	Open    bool              // anybody can sign up
+	Unknown bool              // the cluster has not answered
+}
+
+// FindWaysBack takes the cluster's open invites and its settings.
+func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Setting) WaysBack {
+	return WaysBack{
+		Invites: slices.DeleteFunc(open, func(v chat.OpenInvite) bool { return v.By == b.Name }),
+		Open:    slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "registration" && s.Value == "open" }),
+	}
+}
+
+// Notes names each way, and how to close it. ending says that the command ends the invites.
+func (w WaysBack) Notes(name string, ending bool, command Speller) (lines []string) {
+	count := overview.Count(len(w.Invites), "open invite")
+	switch {
+	case w.Unknown:
+		return []string{fmt.Sprintf("%s may know open invites. To see them: %s", name, command("invite list"))}
+	case len(w.Invites) == 0:
+	case ending:
+		lines = append(lines, fmt.Sprintf("this ends %s that others have made:", count))
+	default:
+		lines = append(lines, fmt.Sprintf("%s may know %s, and could join again under another name:", name, count))
+	}
+	const most = 20
+	for _, v := range w.Invites[:min(most, len(w.Invites))] {
+		lines = append(lines, "  "+invites.Describe(v).String())
+	}
+	if len(w.Invites) > most {
+		lines = append(lines, "  to see the others: "+command("invite list"))
+	}
+	if len(w.Invites) > 0 && !ending {
+		lines = append(lines, "to end all, offboard with --end-invites. To end one: "+command("invite revoke ID"))
+	}
+	if w.Open {
+		lines = append(lines, fmt.Sprintf("the setting registration is open, so %s can sign up again without an invite", name))
+	}
+	return lines
+}
+
+// InWarningRoom is the note for a former administrator below level Continuity, where the room outlasts the role.
+func InWarningRoom(name string) string {
+	return fmt.Sprintf("%s may stay in #parley until its next warning. "+
+		"An administrator can end that now: parley room remove '#parley' %[1]s", name)
+}

@@ -1,0 +1,74 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+)
+
+// What another issuer, or none, means for the accounts that are linked.
+
+// apply sets the provider. It asks first if that locks people out.
+func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, lockedOut []string) error {
+	replacesIssuer := old.Issuer != "" && next.Issuer != old.Issuer
+	switch from := strings.TrimSpace(f.movedFrom); {
+	case !f.flags.Changed("moved-from"):
+	case from == "" || from == next.Issuer:
+		return cli.Usage("--moved-from needs the former issuer, and --issuer the new one")
+	case replacesIssuer && from != old.Issuer:
+		return cli.Usage("--moved-from is %q, but the issuer until now is %s", from, old.Issuer)
+	default:
+		old.Issuer = next.Issuer // only narrower rules can lock people out
+		if err := f.confirmChange(ctx, old, next, lockedOut); err != nil {
+			return err
+		}
+		return f.move(ctx, chat.MoveProvider{Provider: next, From: from})
+	}
+	if replacesIssuer {
+		fmt.Fprintf(f.io.Err, "Another issuer knows none of the linked accounts. If it is the same provider at a new address, "+
+			"with the same subjects, add --moved-from %s\n", shell.Word(old.Issuer))
+		if err := f.warnOfPasswords(ctx); err != nil {
+			return err
+		}
+	}
+	if err := f.confirmChange(ctx, old, next, lockedOut); err != nil {
+		return err
+	}
+	return cli.Operate(ctx, f.data, chat.SetProvider{Provider: next})
+}
+
+func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
+	did, err := cli.OperateFor(ctx, f.data, cmd)
+	if err != nil {
+		return err
+	}
+	if did.Seq > 0 {
+		fmt.Fprintf(f.io.Err, "Moved %s to %s. Each person must sign in again within a day.\n",
+			overview.Count(did.Seq, "link"), cmd.Provider.Issuer)
+	}
+	if did.Queued > 0 {
+		fmt.Fprintf(f.io.Err, "warning: %s cannot move, because the person has a second account at the new issuer.\n"+
+			"Unlink each second account, and then repeat this command: %s\n",
+			overview.Count(did.Queued, "link"), cli.DirOf(f.data).Command("parleyd user unlink NAME"))
+	}
+	if did.Seq+did.Queued == 0 {
+		fmt.Fprintf(f.io.Err, "No account is linked to %q: the links have moved already, or the issuer was another.\n", cmd.From)
+	}
+	return nil
+}
+
+// warnOfPasswords comes before a change that ends the requirement of company sign-in.
+func (f *ssoFlags) warnOfPasswords(ctx context.Context) error {
+	settings, err := cli.ReadSettings(ctx, f.data)
+	if slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "company-sign-in" && s.Value == "required" }) {
+		fmt.Fprintf(f.io.Err, "warning: this sets company-sign-in to optional, so passwords and passkeys sign people in again.\n"+
+			"Once an administrator is linked anew: %s\n", cli.DirOf(f.data).Command("parleyd set company-sign-in required"))
+	}
+	return err
+}

@@ -1,0 +1,82 @@
+// What somebody who is shut out or demoted could still use, and who gets their rooms.
+
+import { checkbox, el, field, toast } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
+import { personOf } from '../../chat/people.js';
+import { changeRoom } from '../../chat/rooms.js';
+
+/**
+ * waysBack offers to end the open invites of others. close ends those that are ticked.
+ * @param {string} name
+ */
+export async function waysBack(name) {
+  const [reply, settings] = await Promise.all([askNow({ listInvites: {} }), askNow({ listSettings: {} })]).catch(
+    () => [],
+  );
+  const invites = reply?.invites.open.filter((v) => v.by !== name) ?? [];
+  const boxes = invites.map((v) =>
+    checkbox(`End the invite by ${v.by || 'an operator'}, with ${count(v.uses, 'use')} left`, 'invite'),
+  );
+  const hints = [
+    (!reply || invites.length > 0) && `${name} may know an open invite, and could join again under another name.`,
+    settings?.settings.settings.some((s) => s.name === 'registration' && s.value === 'open') &&
+      'Anybody can sign up without an invite. Settings can change that.',
+  ].filter(Boolean);
+  const matters = hints.length > 0 && !personOf(name)?.bot;
+  return {
+    node: matters ? el('section.belongings', el('h3', 'Ways back in'), el('p.hint', hints.join(' ')), boxes) : '',
+    async close() {
+      for (const [i, { hash }] of invites.entries())
+        if (boxes[i].querySelector('input')?.checked) await runNow({ revokeInvite: { hash } });
+    },
+  };
+}
+
+/** @param {Received.Belongings} b */
+export const addressField = (b) =>
+  state.hello.levelInForce >= 9 &&
+  state.hello.policy.providerPage &&
+  !b.deleted &&
+  field(
+    'Company address to refuse',
+    'refuse',
+    { type: 'email', multiple: true, required: false },
+    `Optional. Nobody gets a new account with it until ${b.name} is resumed or deleted.`,
+  );
+
+/**
+ * renderMembership says in which rooms the account is that a field names, and follows that field.
+ * @param {string} name of who leaves
+ * @param {HTMLInputElement | null} input
+ */
+export function renderMembership(name, input) {
+  const node = el('p.hint', { role: 'status' });
+  if (!input || state.hello.level < 9) return '';
+  const named = () => input.value.trim().replace(/^@/, '');
+  const update = async () => {
+    const to = named();
+    node.textContent = '';
+    const reply = await askNow({ listBelongings: { name, to } }).catch(() => undefined);
+    if (!reply || to !== named()) return;
+    /** @param {string} is @param {string[]} rooms */
+    const say = (is, rooms) => (rooms.length > 0 ? `${to} ${is} a member of ${rooms.join(', ')}. ` : '');
+    node.textContent = say('is', reply.belongings.withTo) + say('is not', reply.belongings.withoutTo);
+  };
+  input.addEventListener('input', update);
+  update();
+  return node;
+}
+
+/**
+ * dismissFromWarnings follows a demotion. It does below level 9 what the servers do from then on.
+ * @param {string} name
+ */
+export async function dismissFromWarnings(name) {
+  if (state.hello.levelInForce >= 9 || state.hello.levelInForce < 7) return;
+  await changeRoom('REMOVE', { name: '#parley' }, { user: name }).catch((error) => {
+    if (error.code !== 'E_NO_SUCH_ROOM' && error.code !== 'E_NOT_MEMBER') toast(`${name} may still be in #parley.`);
+  });
+}
