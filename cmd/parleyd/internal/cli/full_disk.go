@@ -18,7 +18,8 @@ const freeSpaceRemedy = "delete other files on that disk, such as logs or old ba
 // FullDiskRemedy names the ways out for a server that refuses messages. canErase: the cluster still takes commands that erase.
 func FullDiskRemedy(canErase bool) string {
 	if canErase {
-		return freeSpaceRemedy + ".\nOr erase, which frees space within ten minutes: parleyd room delete ROOM, or parleyd retention DAYS"
+		return freeSpaceRemedy + ".\nOr erase, which frees space within ten minutes:" +
+			"\n  parleyd room delete ROOM\n  parleyd retention DAYS"
 	}
 	return freeSpaceRemedy + ".\nTo get room for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
 }

@@ -323,9 +323,20 @@ const Outbox = (() => {
     if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity); // a server of version 0.2 refuses no anchor
     if (!isDecided(reply)) {
       if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);
+      if (reply.code === 'E_NO_SPACE' && !line.givenUp && holdsUpDialog(box, now))
+        return giveUp(box, line, reply.code);
       return later(box, reply, now);
     }
     return decided(box, line, sent, reply);
+  }
+
+  /**
+   * holdsUpDialog says that the first line must not wait for disk space any longer: the dialog may be the one that
+   * erases. A server needs a moment to release its ballast, or to hand over.
+   * @param {Box} box @param {number} now
+   */
+  function holdsUpDialog({ lines }, now) {
+    return lines[0].dialog ? lines[0].tries > 3 : lines.some((l) => l.dialog && Math.abs(now - l.added) > 3000);
   }
 
   /** @param {Received.Reply} reply */

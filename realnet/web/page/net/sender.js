@@ -1,9 +1,9 @@
 // The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
 
-import { $, button, el } from '../lib/dom.js';
+import { $, button, el, toast } from '../lib/dom.js';
 import { accountKey, emit, on, position, state } from '../lib/state.js';
 import { call } from './connection.js';
-import { Refusal } from './refusals.js';
+import { explain, Refusal } from './refusals.js';
 
 const OPEN_MS = 15000;
 
@@ -136,6 +136,8 @@ async function pump() {
   if (box.device !== state.device) location.reload(); // another tab has signed in anew
   if (!sent) return;
   const reply = await call({ ...sent.call, ...(!sent.call.void && waiting.get(sent.id)?.passwords) });
+  // not even giving up has room, so the dialog gets no answer
+  if (reply.code === 'E_NO_SPACE' && sent.call.void && box.lines.some((l) => l.dialog)) toast(explain(reply.code));
   await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {}); // the timer asks again
 }
 
@@ -173,13 +175,14 @@ export const post = (line) => add({ ...line, id: crypto.randomUUID(), at: positi
  * @param {Command} command
  * @param {Passwords | null} [passwords]
  * @param {About} [about]
+ * @param {boolean} [dialog]
  * @returns {Promise<Received.Reply>}
  */
-export function run(command, passwords, about) {
+export function run(command, passwords, about, dialog) {
   return new Promise((resolve, reject) => {
     const id = crypto.randomUUID();
     waiting.set(id, { resolve, reject, passwords });
-    add({ id, command, secret: Boolean(passwords), about }).catch(reject);
+    add({ id, command, secret: Boolean(passwords), about, dialog }).catch(reject);
   });
 }
 
@@ -188,7 +191,7 @@ export function run(command, passwords, about) {
  * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
  */
 export const runNow = (command, passwords, about) =>
-  state.online ? run(command, passwords, about) : Promise.reject(new Refusal('E_OFFLINE'));
+  state.online ? run(command, passwords, about, true) : Promise.reject(new Refusal('E_OFFLINE'));
 
 /** @param {string} id */
 export const cancel = (id) => update((box) => Outbox.cancel(box, id));
