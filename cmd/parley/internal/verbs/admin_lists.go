@@ -45,6 +45,8 @@ type userJSON struct {
 	InDoubt  bool `json:"in_doubt,omitempty"`
 	App      bool `json:"app,omitempty"`
 	Passkeys int  `json:"passkeys,omitempty"`
+
+	OutsideRules bool `json:"outside_rules,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -82,7 +84,7 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 		for _, a := range page.Accounts {
 			if wanted(a) {
 				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
-					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys}
+					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules}
 				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
 				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(remark))))
 			}
