@@ -32,7 +32,7 @@ func TestErasingInTheReserve(t *testing.T) {
 		t.Error("it asks for no ballast")
 	}
 
-	a.step(replica.Disk{Free: -32 << 20, Ballast: 32 << 20, Released: 32 << 20})
+	a.step(replica.Disk{Ballast: 32 << 20, Released: 32 << 20})
 	a.want(a.do(ada, unsend), session.Applied, "")
 	a.want(a.do(ada, send), session.NotApplied, "E_NO_SPACE")
 

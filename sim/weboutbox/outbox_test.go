@@ -282,3 +282,24 @@ func TestMessageWithFilesIsHeld(t *testing.T) {
 		}
 	}
 }
+
+// On a full disk a text waits, until a dialog waits behind it. That dialog may be the one that erases.
+func TestFullDiskHoldsUpNoDialog(t *testing.T) {
+	got, err := goja.New().RunString(source() + `;
+		const box = { device: 'd', epoch: 1, next: 1, rollbacks: 0, lines: [] };
+		const refuse = (now) => {
+			const line = Object.assign(box.lines[0], { dseq: 1, tries: box.lines[0].tries + 1 });
+			const sent = { id: line.id, device: 'd', rollbacks: 0, call: { epoch: 1, dseq: 1 } };
+			Outbox.answer(box, sent, { class: 'CLASS_NOT_APPLIED', code: 'E_NO_SPACE' }, now);
+			return line.givenUp || 'waits';
+		};
+		Outbox.add(box, { id: 'text' }, 0);
+		const seen = [refuse(60000)];
+		Outbox.add(box, { id: 'erase', dialog: true }, 60000);
+		seen.push(refuse(61000), refuse(64000));
+		box.lines.shift();
+		seen.concat([65000, 66000, 67000, 68000].map(refuse)).join(' ')`)
+	if want := "waits waits E_NO_SPACE waits waits waits E_NO_SPACE"; err != nil || got.String() != want {
+		t.Errorf("%v (%v), want %s", got, err, want)
+	}
+}

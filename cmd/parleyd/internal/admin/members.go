@@ -123,7 +123,7 @@ func askToChange(ctx context.Context, data string, call func(context.Context) er
 	var refused *realnet.ChangeRefused
 	switch err := cli.AskServer(ctx, data, call); {
 	case errors.As(err, &refused) && strings.Contains(refused.Error(), "disks are full"):
-		return cli.Fail(cli.ExitNo, refused, "parleyd status names them, and the ways to make room")
+		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "parleyd status names them, and the ways to make room")
 	case errors.As(err, &refused):
 		return refused
 	case errors.Is(err, realnet.ErrUndecided):

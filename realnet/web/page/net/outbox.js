@@ -37,6 +37,7 @@
  *   command?: Command,
  *   text?: string,
  *   secret?: boolean,
+ *   dialog?: boolean,
  *   about?: About | null,
  *   code?: string,
  * }} NewLine
@@ -323,8 +324,7 @@ const Outbox = (() => {
     if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity); // a server of version 0.2 refuses no anchor
     if (!isDecided(reply)) {
       if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);
-      if (reply.code === 'E_NO_SPACE' && !line.givenUp && holdsUpDialog(box, now))
-        return giveUp(box, line, reply.code);
+      if (reply.code === 'E_NO_SPACE' && !line.givenUp && holdsUpDialog(box, now)) return giveUp(box, line, reply.code);
       return later(box, reply, now);
     }
     return decided(box, line, sent, reply);
