@@ -37,6 +37,8 @@ type alone struct {
 	soft    int64 // Config.SoftSpace
 	keep    int   // Config.KeepLog
 
+	compares bool // Config.CompareRenewals
+
 	held    *[]replica.Fetch // if not nil, what the store is asked for waits here
 	cuts    []replica.Conn
 	answers int // bytes: Config.AnswerBytes
@@ -83,7 +85,7 @@ func (a *alone) open() {
 		a.t.Fatal(err)
 	}
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
-		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts}
+		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts, CompareRenewals: a.compares}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -214,13 +214,17 @@ func (r *refresher) done(m *Machine, in RefreshDone, out *Output) {
 		r.confirmed(m, j, in.ID)
 		j.answer = j.refreshed(m, in, false)
 	case m.cfg.CompareRenewals:
+		j.at = m.now + retryPause(p)
 		j.answer = j.failed(m, in, r.isFinal(m, j, in))
 	case failure >= chat.TokenInvalid:
 		j.answer = j.refreshed(m, in, true)
+	default:
+		j.at = m.now + retryPause(p)
 	}
 	if j.answer == nil {
-		j.at = m.now + retryPause(p)
-	} else if m.leads() && m.ready && !m.unfit() && !m.comparing.split { // at once, for until then the new token is only in memory
+		return
+	}
+	if m.leads() && m.ready && !m.unfit() && !m.comparing.split { // at once, for until then the new token is only in memory
 		j.at = m.now + proposeAgain
 		m.proposeOwn(m.now, j.answer, out)
 	}

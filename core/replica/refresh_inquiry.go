@@ -41,7 +41,7 @@ type doubt struct {
 func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 	d, was, clock := &j.doubt, j.doubt, m.clusterNow(m.now)
 	d.since, d.failure, d.finalAfter = cmp.Or(d.since, clock), in.failure(), 0
-	d.retryAt = m.now + retryPause(m.chat.Provider())
+	d.retryAt = j.at
 	if !d.failure.IsRefusal() {
 		return false
 	}
@@ -52,8 +52,12 @@ func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 		return true
 	}
 	d.refusedSince, d.refusedID = cmp.Or(d.refusedSince, clock), cmp.Or(d.refusedID, r.lastID)
-	if was.finalAfter != 0 && in.ID > was.finalAfter && d.failure >= was.failure {
-		return true
+	if was.finalAfter != 0 && d.failure >= was.failure {
+		if in.ID > was.finalAfter {
+			return true
+		}
+		r.askLastTime(j) // this request had left before the witnesses answered
+		return false
 	}
 	if !t.Spare {
 		r.inquiry.wanted = true

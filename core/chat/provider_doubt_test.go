@@ -1,0 +1,88 @@
+package chat
+
+import (
+	"strings"
+	"testing"
+)
+
+// failRefresh gives c for an account's newest token, and loads the state again.
+func (w *world) failRefresh(name string, c RefreshFailed) Account {
+	asked := w.refreshOf(name)
+	c.Account, c.TokenVersion = asked.Account, asked.TokenVersion
+	w.internal(c)
+	w.s = w.reload()
+	return w.s.Accounts(name, 1)[0]
+}
+
+func inSession(name, session string, issuedAt int64) Claims {
+	c := employee(name)
+	c.Session, c.RefreshToken, c.IssuedAt = session, "token of "+session, issuedAt
+	return c
+}
+
+// An account in doubt opens no further device, until the provider confirms the person.
+func TestDoubtApprovesNoDevice(t *testing.T) {
+	w := withProvider(t)
+	w.signIn("ada", employee("ada"), OK)
+	w.must(dev("ada"), ApproveDevice{Approval{1}})
+	equal(t, "in doubt", w.failRefresh("ada", RefreshFailed{Failure: TokenInvalid}).InDoubt, true)
+	equal(t, "grants", len(w.s.grants), 0)
+	w.refused(dev("ada"), ApproveDevice{Approval{1}}, ProofNeeded)
+	w.refused(dev("ada"), CreateSinglePassword{InviteHash{1}}, ProofNeeded)
+	w.internal(w.refreshOf("ada"))
+	w.must(dev("ada"), ApproveDevice{Approval{1}})
+}
+
+// Only what may be a departure ends invites, and only a final refusal leads administrators to offboarding.
+func TestExpiryIsNoDeparture(t *testing.T) {
+	for name, row := range map[string]struct {
+		failure       RefreshFailed
+		after         int64
+		removed, told bool
+	}{
+		"removal":           {RefreshFailed{Failure: TokenRefused, Final: true, Reason: "`@here`\ngone"}, 0, true, true},
+		"said to expire":    {RefreshFailed{Failure: TokenExpired, Final: true}, 0, false, false},
+		"past its lifetime": {RefreshFailed{Failure: TokenInvalid, Final: true}, dayNs, false, false},
+		"long outage":       {RefreshFailed{Failure: TokenUnanswered}, 3 * dayNs, false, false},
+		"refused for long":  {RefreshFailed{Failure: TokenInvalid}, 3 * dayNs, true, false},
+	} {
+		w, c := withProvider(t), employee("lea")
+		c.TokenLifeSec = daySec
+		w.signIn("lea", c, OK)
+		w.operated(SetRole{Name: "lea", Admin: true}, OK)
+		w.must(dev("lea"), CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: 7 * dayNs})
+		equal(t, name+": devices in doubt", w.failRefresh("lea", RefreshFailed{Failure: row.failure.Failure}).Devices, 1)
+		w.at.Time += row.after
+		shown := w.failRefresh("lea", row.failure)
+		equal(t, name+": devices", shown.Devices, 0)
+		equal(t, name+": removed", shown.Removed, row.removed)
+		equal(t, name+": invite ended", len(w.s.invites) == 0, row.removed)
+		equal(t, name+": told", w.out.Message != nil, row.told)
+		if row.told {
+			equal(t, "reason", strings.Contains(w.out.Message.Body, "(`@here gone`)"), true)
+		}
+	}
+}
+
+// A logout takes its session's token along. If that was the only one, its refusal ends no other device.
+func TestLogoutSparesOtherSessions(t *testing.T) {
+	for _, level := range []uint8{Upkeep, Continuity} {
+		w := newWorld(t, multi)
+		w.internal(Raise{level})
+		w.at.Level = level
+		w.operated(SetProvider{acme}, OK)
+		w.signIn("phone", inSession("ada", "phone", 1), OK)
+		w.signIn("laptop", inSession("ada", "laptop", 2), OK)
+		w.internal(Raise{Continuity})
+		w.at.Level, w.at.Time = Continuity, w.at.Time+2*dayNs
+		w.operated(EndProviderSession{w.s.provider.Version, "", "laptop", 3}, OK)
+		equal(t, "closed", w.closed(), "laptop")
+		if level == Continuity {
+			equal(t, "token", w.s.newestToken(w.s.recipient("ada")).text, "token of phone")
+			continue
+		}
+		shown := w.failRefresh("ada", RefreshFailed{Failure: TokenInvalid, Final: true})
+		equal(t, "the phone stays", shown.Devices == 1 && !shown.Removed && len(w.s.Idle(w.at.Time)) == 0, true)
+		equal(t, "ends after a day", len(w.s.Idle(w.at.Time+dayNs)), 1)
+	}
+}

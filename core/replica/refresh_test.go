@@ -1,0 +1,220 @@
+package replica_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+const renewEvery = 10 * time.Second
+
+// company is a server whose people p0, p1, … have signed in at a provider. Each token is its person's number.
+type company struct {
+	*alone
+	size    int
+	lifeSec uint64
+	fails   func(person int) chat.TokenFailure
+	asked   int
+}
+
+func startCompany(t *testing.T, level uint8, size int, lifeSec uint64) *company {
+	c := &company{alone: start(t, withPasswords), size: size, lifeSec: lifeSec, fails: failFirst(0, 0)}
+	c.compares = true
+	c.restart()
+	c.call(replica.Call{Query: replica.Require{Level: level}})
+	c.wait(time.Second)
+	c.operator(chat.SetProvider{Provider: chat.Provider{
+		Issuer: "https://id.example", ClientID: "parley", Everybody: true, RefreshSec: 10, Epoch: 1,
+	}})
+	for n := range size {
+		c.signIn(n, n)
+	}
+	if c.m.Level() != level || c.signedIn() != size {
+		t.Fatalf("level %d is in force, and %d people are signed in", c.m.Level(), c.signedIn())
+	}
+	return c
+}
+
+func (c *company) signIn(person, token int) {
+	name, text := fmt.Sprint("p", person), fmt.Sprint(token)
+	c.provider.answer.Claims = chat.Claims{Subject: name, Username: name, Session: text, RefreshToken: text, TokenLifeSec: c.lifeSec}
+	call := signInCall(byte(10+token), chat.ByProvider)
+	call.Origin = text
+	c.call(call)
+}
+
+// restart stands for a change of leader: all that is not stored is lost.
+func (c *company) restart() {
+	c.store.Close()
+	c.provider.refreshes = nil
+	c.open()
+	c.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+}
+
+func (c *company) run(d time.Duration) {
+	for until := c.now + d; c.now < until; c.wait(100 * time.Millisecond) {
+		asked := c.provider.refreshes
+		c.provider.refreshes = nil
+		for _, r := range asked {
+			var n int
+			fmt.Sscan(r.Token, &n)
+			c.asked++
+			if failure := c.fails(n); failure != 0 {
+				c.step(replica.RefreshDone{ID: r.ID, Failure: failure, Trouble: "no"})
+			} else {
+				c.step(replica.RefreshDone{ID: r.ID, Claims: chat.Claims{Subject: r.Subject, TokenLifeSec: c.lifeSec}})
+			}
+		}
+	}
+}
+
+func (c *company) signedIn() (devices int) {
+	for _, a := range c.m.Chat().Accounts("", c.size) {
+		devices += a.Devices
+	}
+	return devices
+}
+
+func (c *company) wantSignedIn(when string, devices int) {
+	c.t.Helper()
+	if got := c.signedIn(); got != devices {
+		c.t.Fatalf("%s, %d devices are signed in, want %d", when, got, devices)
+	}
+}
+
+func failFirst(people int, with chat.TokenFailure) func(int) chat.TokenFailure {
+	return func(n int) chat.TokenFailure {
+		if n < people {
+			return with
+		}
+		return 0
+	}
+}
+
+// What a failed renewal does depends on how the others fare. The leader needs no new feature level for that.
+func TestRenewalIsJudgedBesideOthers(t *testing.T) {
+	for name, row := range map[string]struct {
+		size, failing int
+		with          chat.TokenFailure
+		outAfter      int // intervals; 0: they stay, in doubt
+	}{
+		"one leaver":                 {5, 1, chat.TokenInvalid, 1},
+		"another error":              {5, 1, chat.TokenRefused, 2},
+		"time-outs for one":          {5, 1, chat.TokenUnanswered, 0},
+		"outage":                     {10, 10, chat.TokenInvalid, 0},
+		"outage with another error":  {10, 10, chat.TokenRefused, 0},
+		"outage with a cache":        {12, 10, chat.TokenInvalid, 0},
+		"ten of twenty leave":        {20, 10, chat.TokenInvalid, 1},
+		"two of three leave":         {3, 2, chat.TokenInvalid, 1},
+		"one of two leaves":          {2, 1, chat.TokenInvalid, 1},
+		"outage for two":             {2, 2, chat.TokenInvalid, 0},
+		"the only one leaves":        {1, 1, chat.TokenInvalid, 2},
+		"the only one gets an error": {1, 1, chat.TokenRefused, 0},
+		"all tokens expire":          {5, 5, chat.TokenExpired, 1},
+	} {
+		for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
+			t.Run(fmt.Sprint(name, "/", level), func(t *testing.T) {
+				c := startCompany(t, level, row.size, 0)
+				c.run(2 * time.Second)
+				c.fails = failFirst(row.failing, row.with)
+				if row.outAfter > 0 {
+					c.run(time.Duration(row.outAfter-1) * renewEvery)
+					c.wantSignedIn("an interval early", row.size)
+					c.run(renewEvery + 2*time.Second)
+					c.wantSignedIn("in the end", row.size-row.failing)
+					return
+				}
+				c.run(3 * renewEvery)
+				c.restart()
+				c.run(2 * renewEvery)
+				during := c.m.ProviderTrouble()
+				c.fails = failFirst(0, 0)
+				c.run(2 * renewEvery)
+				c.wantSignedIn("after the outage", row.size)
+				if after := c.m.ProviderTrouble(); !strings.Contains(during, "In doubt: p0") || after != "" {
+					t.Errorf("the warning was %q, and is %q", during, after)
+				}
+			})
+		}
+	}
+}
+
+// An outage that ends before the witnesses are asked, or for one account after another, signs nobody out.
+func TestEndOfAnOutageSignsNobodyOut(t *testing.T) {
+	c := startCompany(t, chat.Continuity, 4, 0)
+	c.fails = func(int) chat.TokenFailure { return failFirst(2, chat.TokenInvalid)(c.asked) }
+	c.run(2 * renewEvery)
+	c.wantSignedIn("after one wrong answer", 4)
+	c.fails = failFirst(4, chat.TokenInvalid)
+	c.run(3 * renewEvery)
+	before := c.asked
+	c.fails = func(n int) chat.TokenFailure { return failFirst(1, chat.TokenInvalid)(n + (c.asked-before)/5) }
+	c.run(3 * renewEvery)
+	c.wantSignedIn("after a slow recovery", 4)
+}
+
+// Leaders that last less than an interval still end a refused token in time, and a doubt at unconfirmed-max.
+func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
+	c := startCompany(t, chat.Continuity, 3, 0)
+	c.operator(chat.Set{Name: "unconfirmed-max", Value: "1m"})
+	changeLeaders := func(times int) {
+		for range times {
+			c.run(renewEvery / 2)
+			c.operator(chat.Set{Name: "contact", Value: c.now.String()}) // only entries carry the time to the next leader
+			c.restart()
+		}
+	}
+	c.fails = failFirst(1, chat.TokenRefused)
+	changeLeaders(5)
+	c.wantSignedIn("after a removal", 2)
+	c.fails = failFirst(3, chat.TokenUnanswered)
+	changeLeaders(6)
+	c.wantSignedIn("in an outage", 2)
+	if warning := c.m.ProviderTrouble(); !strings.Contains(warning, "In doubt: p1, p2.") {
+		t.Errorf("a new leader warns %q", warning)
+	}
+	changeLeaders(9)
+	c.wantSignedIn("after unconfirmed-max", 0)
+}
+
+// A token that lasts less than an interval is renewed in time, also by a new leader.
+func TestShortTokensAreRenewedInTime(t *testing.T) {
+	for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
+		c := startCompany(t, level, 2, 8)
+		last := []time.Duration{c.now, c.now}
+		c.fails = func(n int) chat.TokenFailure {
+			if age := c.now - last[n]; age >= 8*time.Second {
+				t.Errorf("level %d: a token is renewed after %v", level, age)
+			}
+			last[n] = c.now
+			return 0
+		}
+		c.run(13 * time.Second)
+		c.restart()
+		c.run(2 * renewEvery)
+		if c.asked < 10 {
+			t.Errorf("level %d: %d renewals", level, c.asked)
+		}
+	}
+}
+
+// The end of the newest session costs only its device, even without a logout or a colleague. That of an older token
+// costs none, because a later sign-in may have displaced it.
+func TestOtherSessionIsAWitness(t *testing.T) {
+	for dead, devices := range []int{2, 1} {
+		c := startCompany(t, chat.Continuity, 1, 0)
+		c.signIn(0, 1)
+		c.fails = func(n int) chat.TokenFailure { return failFirst(1, chat.TokenRefused)(n ^ dead) }
+		c.run(4 * renewEvery)
+		c.wantSignedIn(fmt.Sprint("without token ", dead), devices)
+		for token := range c.m.Chat().RefreshTokens {
+			if token.Token == fmt.Sprint(dead) {
+				t.Errorf("token %d is kept", dead)
+			}
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package openid
+
+import (
+	"net/http"
+	"testing"
+
+	"golang.org/x/oauth2"
+
+	"parley/core/chat"
+	"parley/internal/oidctest"
+)
+
+// Every error is a refusal, but a time-out and 429. Only words that leave no doubt make it an expiry.
+func TestFailuresOfARenewal(t *testing.T) {
+	f := start(t, "", Options{})
+	for _, row := range []struct {
+		status      int
+		code, words string
+		want        chat.TokenFailure
+	}{
+		{400, "invalid_grant", "AADSTS50057: disabled", chat.TokenInvalid},
+		{400, "invalid_grant", "Token has been expired or revoked.", chat.TokenInvalid},
+		{400, "invalid_grant", "Refresh token expired.", chat.TokenExpired},
+		{400, "interaction_required", "AADSTS70043: sign-in frequency", chat.TokenExpired},
+		{400, "", "", chat.TokenRefused},
+		{400, "admin_policy_enforced", "", chat.TokenRefused},
+		{401, "", "", chat.TokenRefused},
+		{500, "invalid_request", "", chat.TokenRefused},
+		{429, "invalid_grant", "", chat.TokenUnanswered},
+		{504, "", "", chat.TokenUnanswered},
+	} {
+		f.mock.Behave(behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(row.status, row.code, row.words)}})
+		if _, err := f.Refresh(t.Context(), "the-secret", "t0ken"); FailureOf(err) != row.want {
+			t.Errorf("%+v is failure %d: %v", row, FailureOf(err), err)
+		}
+	}
+}
+
+// A lifetime may be a number or a text. Keycloak's 0 means that there is none.
+func TestLifeOfARefreshToken(t *testing.T) {
+	for value, want := range map[any]uint64{1800.0: 1800, "60": 60, 0.0: 0, -1.0: 0, "NaN": 0, 1e30: 1 << 31, true: 0} {
+		if got := tokenLifeSec(new(oauth2.Token).WithExtra(map[string]any{"refresh_expires_in": value})); got != want {
+			t.Errorf("%v is read as %d", value, got)
+		}
+	}
+}

@@ -1,0 +1,33 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"net/http"
+	"testing"
+
+	"parley/internal/oidctest"
+	"parley/internal/tier"
+)
+
+// While the provider refuses everybody, people go on talking. An administrator sees who is in doubt, and signs one out.
+func TestDoubtInThePage(t *testing.T) {
+	tier.Nightly(t, "signin")
+	c := startCompany(startCluster(t, 1), 1, "--refresh-every", "1s")
+	ada, lea := open(t, c.url).joinAs("ada"), open(t, c.url).joinAs("lea")
+	c.makeAdmin("ada")
+	refuse := oidctest.Refuse(http.StatusBadRequest, "invalid_grant", "")
+	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: refuse}})
+	c.says(`(?s)(refused to renew.*){4}`)
+	lea.say("still here")
+	ada.shows("still here")
+	ada.until("dispatchEvent(new Event('focus')), all('#administration').length")
+	ada.click("Administration")
+	ada.sees(".hint", "2 in doubt")
+	ada.look("accounts-in-doubt")
+	ada.clickAmong(".row", "Member")
+	ada.sees(".caution", "does not confirm lea")
+	ada.look("account-in-doubt")
+	ada.clicks("Sign out lea", "Sign out")
+	lea.sees(".card", "signed out by")
+}
