@@ -10,7 +10,6 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/realnet/internal/pause"
 	"parley/realnet/internal/webpush"
 	"parley/realnet/search"
 	"parley/realnet/wire"
@@ -548,8 +547,8 @@ func (l *loop) note(n replica.Note) {
 		l.log.Info("leader elected", "leader", NodeName(n.Peer), "term", n.Term)
 	case replica.LeaderLost:
 		l.log.Info("leader lost", "leader", NodeName(n.Peer), "term", n.Term)
-		if n.Peer == l.home.ID && l.streamSessions() >= pause.Crowd && !l.machine.Status().Resigning {
-			l.pauses.Deposed()
+		if n.Peer == l.home.ID && !l.machine.Status().Resigning {
+			l.noteDeposed()
 		}
 	case replica.AccountMade:
 		l.log.Info("account made", "name", n.Name, "index", n.Index)

@@ -7,7 +7,7 @@ import (
 )
 
 // A broadcast is a command that every member of a large room is told of. Each server works on it once for each member, so a burst of
-// twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account are spaced.
+// twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account can be spaced.
 // For each Config.BroadcastBytes that the members get, the account pauses as long as send-rate gives one message.
 //
 // A sender that does not repeat, or not for long enough, loses what a pause refuses. So with Config.TakeBursts only
@@ -57,6 +57,12 @@ func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() 
 		m.door.beginPause(m.now, uid, pause)
 	}
 	return after
+}
+
+// InBurst reports whether an account's broadcasts are ahead of their pauses by more than any single one could be.
+// A shell asks this when it is overloaded, to name the likely cause.
+func (m *Machine) InBurst() bool {
+	return m.cfg.TakeBursts && m.door.broadcastUntil > m.now+mostPause
 }
 
 func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) {

@@ -102,6 +102,14 @@ func TestBurstsToLargeRoomAreTaken(t *testing.T) {
 		}
 		a.want(sender(), session.NotApplied, string(replica.Rate))
 	}
+	if !a.m.InBurst() {
+		t.Error("the bursts are not noticed")
+	}
+	a.wait(10 * time.Second)
+	a.want(a.do(ada, send), session.Applied, "")
+	if a.m.InBurst() {
+		t.Error("a single message counts as a burst")
+	}
 }
 
 // longestPauses makes every command in a room a broadcast with a pause of two seconds.
