@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -28,6 +29,8 @@ func (r release) unpack(t *testing.T) string {
 	return dir
 }
 
+var turnsByPort sync.Map
+
 // storedServers are those in dir, not yet started. Their addresses cannot be chosen, so it waits until no other test on this
 // machine runs them.
 func (r release) storedServers(t *testing.T, dir string) *servers {
@@ -36,6 +39,10 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 		today.command(t, name)
 	}
 	address := func(n int) string { return fmt.Sprint("127.0.0.1:", r.port+n) }
+	// The tests of this process take turns without a time limit. The port keeps out those of other processes.
+	turn, _ := turnsByPort.LoadOrStore(r.port, new(sync.Mutex))
+	turn.(*sync.Mutex).Lock()
+	t.Cleanup(turn.(*sync.Mutex).Unlock)
 	realnettest.Until(t, "another test that uses "+address(0), func() bool {
 		lock, err := net.Listen("tcp", address(0))
 		if err == nil {
