@@ -62,7 +62,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		if time.Since(began) > time.Minute {
 			t.Fatal("no readLink has come to witness.meet")
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(20 * time.Millisecond) // each look stops all goroutines
 	}
 	first.abandon(replica.SaveOverdue(&replica.Save{Seq: 1}))
 	select {
@@ -83,5 +83,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 func linkWaitsToWrite() bool {
 	stacks := make([]byte, 4<<20)
 	stacks = stacks[:runtime.Stack(stacks, true)]
-	return regexp.MustCompile(`\(\*witness\)\.meet\(.*\n.*\n.*\.readLink\(`).Match(stacks)
+	return readerInMeet.Match(stacks)
 }
+
+var readerInMeet = regexp.MustCompile(`\(\*witness\)\.meet\((.+\n)+.*\.readLink\(`)

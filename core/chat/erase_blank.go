@@ -50,7 +50,7 @@ func (s *State) nextWalked(walked Piece, n uint64) Piece {
 			continue
 		}
 		p := Piece{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
-		p.Done = (Cursor{c.id, p.To})
+		p.Done = Cursor{c.id, p.To}
 		if p.To == c.last { // what is said from now on needs nothing
 			p.Done = Cursor{Conversation: c.id + 1}
 		}

@@ -40,7 +40,7 @@ func (c AgeImports) apply(s *State, x execution) {
 		x.out.Result.Code = BadRetention
 		return
 	}
-	s.erasure.calendar = (calendar{})
+	s.erasure.calendar = calendar{}
 	if c.DateMs != 0 {
 		s.erasure.calendar = calendar{c.DateMs, x.at.Time}
 	}

@@ -149,7 +149,7 @@ func randomPartition(r *rand.Rand) *partition {
 				texts[m.number-1] = m
 			}
 		default:
-			op = (operation{kind: send, number: m.number, messages: []message{m}, unanswered: optional})
+			op = operation{kind: send, number: m.number, messages: []message{m}, unanswered: optional}
 			if happens {
 				texts = append(texts, m)
 			}

@@ -209,7 +209,7 @@ func (r *rewrite) copyChanged(ch changes, read source) error {
 				if err != nil {
 					return err
 				}
-				effects[i] = (row.Effect{Op: row.Put, Row: now})
+				effects[i] = row.Effect{Op: row.Put, Row: now}
 				if !there {
 					effects[i] = row.Effect{Op: row.Delete, Row: key}
 				}

@@ -12,7 +12,7 @@ type merge struct {
 	baseline, inParley, inSlack []uint32
 
 	uncertain bool // the baseline is unknown
-	doubted   int  // how many admit has left out for that reason
+	doubted   int  // how many admitOrDoubt has left out for that reason
 }
 
 func newMerge(m *stored, want *converted) merge {
@@ -31,9 +31,9 @@ func newMerge(m *stored, want *converted) merge {
 	return g
 }
 
-// admit decides whether a reaction or pin of the export is added. Without a baseline, a new one looks like one that
+// admitOrDoubt decides whether a reaction or pin of the export is added. Without a baseline, a new one looks like one that
 // somebody has taken back in Parley. If that is possible, it is left out, and counted.
-func (g *merge) admit(sum uint32, mayBeTakenBack bool) bool {
+func (g *merge) admitOrDoubt(sum uint32, mayBeTakenBack bool) bool {
 	if slices.Contains(g.inParley, sum) || slices.Contains(g.baseline, sum) {
 		return false
 	}
@@ -58,7 +58,7 @@ func (a *amendment) mergeAttached(step *chat.ImportMessage) {
 	step.Reactions = reactionsWhere(a.want.Reactions, func(sum uint32, by chat.UID) bool {
 		account, lives := a.living[by]
 		hasSignedIn := lives && !account.Unclaimed
-		return g.admit(sum, hasSignedIn)
+		return g.admitOrDoubt(sum, hasSignedIn)
 	})
 	if a.want.lostReactions == 0 { // else the export does not list all
 		isWithdrawn := func(sum uint32, _ chat.UID) bool { return g.isWithdrawn(sum) }
@@ -66,7 +66,7 @@ func (a *amendment) mergeAttached(step *chat.ImportMessage) {
 	}
 	step.Late.Unpins = a.head.PinnedBy != 0 && g.isWithdrawn(pinSum)
 	if a.want.PinnedBy != 0 {
-		admitted := g.admit(pinSum, true) // somebody else may have unpinned it
+		admitted := g.admitOrDoubt(pinSum, true) // somebody else may have unpinned it
 		if admitted {
 			step.PinnedBy = a.want.PinnedBy
 		}

@@ -82,7 +82,7 @@ type tally struct {
 	editedTwice int     // here and in Slack
 	otherTexts  int     // although nobody has edited them
 	outdated    int     // messages that lack an edit, a reaction or a pin
-	doubted     int     // see merge.admit
+	doubted     int     // see merge.admitOrDoubt
 	lateRoots   int     // that came after their stand-ins
 
 	guessedRoots int // see stored.guessed

@@ -31,10 +31,17 @@ func AnswerEarly(w http.ResponseWriter, r *http.Request, status int, contentType
 		w.Header().Set("Connection", "close") // else net/http reads the body before it answers
 	}
 	WriteWhole(w, status, contentType, text)
-	c := http.NewResponseController(w)
-	if r.ContentLength != 0 && c.Flush() == nil && c.SetReadDeadline(time.Now().Add(DiscardWithin)) == nil {
-		_, _ = io.Copy(io.Discard, r.Body) // it ends with the body, the connection or the deadline
+	if r.ContentLength == 0 {
+		return
 	}
+	c := http.NewResponseController(w)
+	if err := c.Flush(); err != nil {
+		return
+	}
+	if err := c.SetReadDeadline(time.Now().Add(DiscardWithin)); err != nil {
+		return
+	}
+	_, _ = io.Copy(io.Discard, r.Body) // it ends with the body, the connection or the deadline
 }
 
 // WriteWhole writes an answer with its length, so that the client has all of it before the handler returns.

@@ -27,7 +27,7 @@ export const choiceOf = (key) =>
   key === 'only-unread' && !hasChoices() ? stored(key) : (wishes.get(key)?.value ?? choices.get(key) ?? '');
 
 async function refresh() {
-  // the next connection asks again
+  // If this fails, the next connection asks again.
   const reply = hasChoices() && (await ask({ listChoices: {} }).catch(() => null));
   if (reply && reply.index >= choicesIndex)
     [choices, choicesIndex] = [new Map(reply.choices.list.map(({ key, value }) => [key, value])), reply.index];

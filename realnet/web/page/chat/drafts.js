@@ -128,7 +128,7 @@ export function draftPlaces() {
 async function isIntact({ name, conversation, to, root, rootIdentity, at }) {
   if (!root) return joined().some((c) => c.id === conversation && [name, to].includes(c.name)) || hasSurvived(at);
   if (await hasSurvived(at)) return true;
-  // the conversation may be lost too
+  // This can fail, because the conversation may be lost too.
   const reply = await ask({ history: { conversation, after: root - 1, limit: 1 } }).catch(() => null);
   return Boolean(reply && threadMessages(reply.thread).some((m) => identity(m) === rootIdentity));
 }

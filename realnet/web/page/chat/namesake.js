@@ -53,7 +53,7 @@ export async function showNamesake(place, c) {
   const shown = (place.dataset.partner = `${c.partner} ${c.group && !c.id ? c.name : ''}`);
   fill(place);
   const names = c.group && !c.id ? othersIn(c) : isRoom(c) || !c.partner ? [] : [c.name];
-  // the account is deleted
+  // A look-up fails if the account is deleted.
   const found = await Promise.all(names.map((name) => lookUp(name, ask).catch(() => undefined)));
   if (place.dataset.partner === shown)
     fill(

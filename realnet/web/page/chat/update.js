@@ -79,7 +79,7 @@ async function keep(page, replace) {
   // a tab may be loading before
   const unused = kept.filter((path) => path.startsWith('/v/') && ![page.version, before].includes(path.split('/')[2]));
   await Promise.all(unused.map((path) => cache.delete(path, { ignoreVary: true })));
-  // the next check tries again
+  // If this fails, the next check tries again.
   await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {});
 }
 

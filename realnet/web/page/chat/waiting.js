@@ -151,7 +151,7 @@ on('seen', (replies) => {
   const mentions = sum(fresh, (m) => unread.mentions.some(({ index }) => index === m.index));
   const last = fresh.at(-1);
   if (!c || !last || inBoth + mentions === 0 || inBoth < unreadIn(c) || mentions < c.mentions) return;
-  // at worst the sign stays
+  // If this fails, the sign stays.
   run({ markRead: { in: { id: c.id }, seq: last.seq } }, null, aboutMessage(last)).catch(() => {});
 });
 

@@ -24,9 +24,14 @@ function layers() {
 /** layerOpened makes sure that each open layer has an entry. */
 export function layerOpened() {
   [entry, address] = [history.state ?? {}, location.href];
-  if (!entry.stack) history.replaceState((entry = { ...entry, stack: Math.random(), depth: 0 }), '');
-  for (let depth = (entry.depth ?? 0) + 1; depth <= layers().length; depth++)
-    history.pushState((entry = { ...entry, depth }), '');
+  if (!entry.stack) {
+    entry = { ...entry, stack: Math.random(), depth: 0 };
+    history.replaceState(entry, '');
+  }
+  for (let depth = (entry.depth ?? 0) + 1; depth <= layers().length; depth++) {
+    entry = { ...entry, depth };
+    history.pushState(entry, '');
+  }
 }
 
 addEventListener('popstate', () => {

@@ -210,7 +210,7 @@ async function signOut() {
  */
 async function leave(command, goOn = () => location.replace('/')) {
   await Promise.race([command, ended]);
-  // else the sign-in form does it
+  // If this fails, the sign-in form does it.
   await Promise.race([
     notifying()
       .then((loaded) => loaded.forgetDevice())

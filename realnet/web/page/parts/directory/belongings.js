@@ -19,7 +19,7 @@ const list = (names) =>
  */
 export async function tryBelongings(name) {
   if (state.hello.level < 8) return undefined;
-  // for stepsElsewhere
+  // stepsElsewhere needs the policy.
   const [reply] = await Promise.all([
     askNow({ listBelongings: { name } }).catch(() => undefined),
     state.online && !personOf(name)?.bot && refreshPolicy(),

@@ -46,7 +46,7 @@ async function dropErased() {
   if (conversations.length + rooms.length + accounts.length === 0) return;
   areSummariesStale = true;
   emit('erased', matcher(erased), accounts.length > 0);
-  // the next refresh does it
+  // If this fails, the next refresh does it.
   askAbout(
     everybody()
       .filter((p) => accounts.includes(p.uid))

@@ -62,7 +62,7 @@ class Card {
 
   async load() {
     const mine = ++this.#loads;
-    // it may be erased
+    // This can fail, because it may be erased.
     const reply = await ask({
       history: { conversation: this.conversation, root: this.seq, after: this.#after, limit: REPLIES },
     }).catch(() => null);

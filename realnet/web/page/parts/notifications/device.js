@@ -209,7 +209,7 @@ function reconcileSoon() {
   isQueued = true;
   inTurn(async () => {
     isQueued = false;
-    // else the next connection does it
+    // Without a connection, the next one does it.
     if (state.online) await reconcile(false).catch((error) => state.online && noteFailure(error));
   });
 }

@@ -136,7 +136,7 @@ function showMessage(m, room) {
  * @param {(m: Message) => boolean} isMissed
  */
 async function tellMissed(c, isMissed) {
-  // the room may be gone
+  // This can fail, because the room may be gone.
   const reply = await ask({ history: { conversation: c.id, latest: true, limit: LOOK_BACK } }).catch(() => null);
   const missed = reply
     ? threadMessages(reply.thread).filter((m) => (m.seq > c.read || m.placement === 'PLACEMENT_THREAD') && isMissed(m))
@@ -213,7 +213,10 @@ on('push', async (push, live) => {
   const m = kind === 'EVENT_KIND_MESSAGE' && pushedMessage(push);
   if (m && isInSight(m)) return void isFirstSight(m);
   await whenFresh();
-  if (isSilent() && isPagesTurn()) return void (gapAfter ||= Math.min(before, index - 1));
+  if (isSilent() && isPagesTurn()) {
+    gapAfter ||= Math.min(before, index - 1);
+    return;
+  }
   const c = kind === 'EVENT_KIND_CATCH_UP' && isWanted(conversation) && joined().find((o) => o.id === conversation);
   if (c) await tellMissed(c, (missed) => missed.seq >= from);
   if (m && (await worthTelling({ id: conversation, name: push.room }, [m])).length > 0) showMessage(m, push.room);

@@ -120,7 +120,7 @@ async function closeAll(matches) {
 async function closeErased() {
   for (const [notification, { conversation, seq }] of hasErasure() ? await allShown() : []) {
     if (!conversation || !seq) continue;
-    // the room may be deleted
+    // This can fail, because the room may be deleted.
     const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null);
     if (!reply?.thread.messages.some((m) => m.seq === seq && !m.unsent)) close(notification);
   }
@@ -145,7 +145,7 @@ on('seen', (replies) => {
       !takeActivity({ conversation: c.id, seq: m.replyTo }).following,
   );
   for (const m of new Map(unmarked.map((reply) => [reply.replyTo, reply])).values()) {
-    // at worst it is pushed
+    // If this fails, the reply is pushed.
     run({ markThread: { in: { id: m.conversation }, root: m.replyTo, seq: m.seq } }, null, aboutMessage(m)).catch(
       () => {},
     );

@@ -150,7 +150,10 @@ class Upload {
    * It uploads it if need be, also after a refusal.
    */
   async stored(round = 0) {
-    while (!this.#stored || this.#stored.round < round) this.#stored = await (this.#running ??= this.#run(round));
+    while (!this.#stored || this.#stored.round < round) {
+      this.#running ??= this.#run(round);
+      this.#stored = await this.#running;
+    }
     return this.#stored;
   }
 
