@@ -426,7 +426,8 @@ func TestFailedUserInfo(t *testing.T) {
 		b.IDToken = claims{row.missing: nil}
 		f.behave(b)
 		p, err := f.signIn(t.Context())
-		if (err != nil) != row.needed || !strings.Contains(fmt.Sprint(err, p.Doubts), "status 401") {
+		if FailureOf(err).IsRefusal() != row.needed || (err != nil) != row.needed ||
+			!strings.Contains(fmt.Sprint(err, p.Doubts), "status 401") {
 			t.Errorf("%+v: %v, %q", row, err, p.Doubts)
 		}
 	}

@@ -53,7 +53,7 @@ func classify(explained, cause error) error {
 }
 
 // userInfoRefusal matches the text of an error, which is all that go-oidc keeps of the status.
-var userInfoRefusal = regexp.MustCompile(`^ask UserInfo: 40[0134] `)
+var userInfoRefusal = regexp.MustCompile(`^ask UserInfo: .*the answer has status 40[0134]$`)
 
 // classifyClaims is classify for a provider that renews a token, and then does not say whose it is.
 func classifyClaims(err error) error {

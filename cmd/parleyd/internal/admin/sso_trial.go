@@ -99,7 +99,8 @@ func describeConfirming(v *wire.TrialVerdict, asked url.Values, took time.Durati
 		return "warning: the provider ignores prompt=login: auth_time is from before this test. " +
 			"People must sign out there before a step such as approving a terminal, and at a shared computer"
 	}
-	return "confirming: the sign-in is new. If this browser was signed in at the provider before, it asks again as it should"
+	return "confirming: the sign-in is new. " +
+		"That proves something only if this browser was signed in at the provider, and you were asked again"
 }
 
 func queryOf(address string) url.Values {
