@@ -51,6 +51,7 @@ func TestAdministratorOffboards(t *testing.T) {
 
 // Offboarding names the invites of others and ends them, and says whether the next owner is in a room.
 func TestOffboardingClosesWaysBack(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.operator(chat.SetRole{Name: "bob", Admin: true})
 	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xab}, Uses: 50, LifeNs: chat.MaxInviteLifeNs})
@@ -67,6 +68,7 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 
 // The conversation with a deleted account opens by its name, but takes no more messages.
 func TestDeletedPartnerStaysReadable(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	file := filepath.Join(t.TempDir(), "contract.txt")
 	ok(t, os.WriteFile(file, []byte("signed"), 0o600))
@@ -82,6 +84,6 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 		p.as("bob", 0, line)
 	}
 	for _, line := range []string{"send ada hello", "history ada:1", "history nobody"} {
-		p.prints("bob", exit.NoSuch, line, "E_NO_SUCH_USER")
+		p.prints("bob", exit.NoSuch, line, "no such user")
 	}
 }

@@ -163,7 +163,7 @@ func (m *Machine) confirmName(w waiting, out *Output) {
 // refusesResetLink is the rule of Config.CheckResetLinks.
 func (m *Machine) refusesResetLink(w *waiting, p chat.Proof) bool {
 	return m.cfg.CheckResetLinks && m.chat.Level() < chat.Continuity && p.Refusal == chat.OK &&
-		m.chat.ResetEvadesRules(p.Claims, w.evidence.Invite, m.clusterNow(m.now))
+		m.chat.ResetEvadesRules(p.Claims, w.call.Invite, m.clusterNow(m.now))
 }
 
 // proved goes on with a command of which nothing is left to check. No limit holds up a rescue.
