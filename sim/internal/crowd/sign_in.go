@@ -52,7 +52,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	c.setProvider()
 	moves := []func(string){c.tryAnyWay, c.tryAnyWay, c.tryAnyWay, c.useTwice, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.guessCodes,
 		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore, c.letTimePass, c.overtakeProof,
-		c.returnAfterLeaving, c.moveProvider, c.sufferRefusals, c.endNewestSession,
+		c.returnAfterLeaving, c.moveProvider, c.sufferRefusals, c.endNewestSession, c.resetWithFactor,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
 	for ; c.left > 0 && !cluster.Over(); c.left-- {
 		name := c.somebody()
@@ -64,8 +64,8 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	if allRules && !cluster.Over() {
 		c.replaceAdministrator()
-		c.sufferRefusals(c.somebody())
-		c.endNewestSession(c.somebody())
+		c.sufferRefusals(renewed)
+		c.endNewestSession(renewed)
 		c.returnAfterLeaving(c.somebody())
 	}
 	cluster.SettleSignIns()
@@ -215,6 +215,12 @@ func (c *signInCrowd) overtakeProof(name string) {
 }
 
 func (c *signInCrowd) addFactor(name string) { c.proved(name, chat.AddFactor{}, chat.ByNewFactor) }
+
+// resetWithFactor tries a reset link on an account that has just got a second factor.
+func (c *signInCrowd) resetWithFactor(name string) {
+	c.addFactor(name)
+	c.useResetLink(name)
+}
 
 // removeFactor removes one factor or all, and then tries a proof that was made before.
 func (c *signInCrowd) removeFactor(name string) {

@@ -9,6 +9,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
+// renewed is the person of these moves. Were they to link the others, few accounts would keep a second factor.
+const renewed = "vic"
+
 // employee signs a person in at the provider, and links the account first if need be. It is nil if that brings no token.
 func (c *signInCrowd) employee(name string) *chatmodel.Account {
 	c.getIn(name)
@@ -29,7 +32,8 @@ func (c *signInCrowd) employee(name string) *chatmodel.Account {
 
 // sufferRefusals has the provider refuse everybody. Meanwhile a person tries to approve a device, and may really leave.
 // The leader may change, and the outage may outlast unconfirmed-max.
-func (c *signInCrowd) sufferRefusals(name string) {
+func (c *signInCrowd) sufferRefusals(string) {
+	const name = renewed
 	c.run(c.newcomer(fmt.Sprint("w", c.next())))
 	a := c.employee(name)
 	if a == nil {
@@ -58,7 +62,8 @@ func (c *signInCrowd) sufferRefusals(name string) {
 }
 
 // endNewestSession kills the token of a person's latest sign-in, with or without a logout. Their other sessions go on.
-func (c *signInCrowd) endNewestSession(name string) {
+func (c *signInCrowd) endNewestSession(string) {
+	const name = renewed
 	if c.employee(name) == nil {
 		return
 	}
