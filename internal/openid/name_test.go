@@ -9,16 +9,16 @@ import (
 // People recognize the name that is proposed for them, whichever claims their provider sends.
 func TestNameFromClaims(t *testing.T) {
 	for want, all := range map[string]claimSet{
-		"Ada_L":         {"preferred_username": "Ada_L@corp.example", "name": "Ada Lovelace"},
-		"ada":           {"preferred_username": `CORP\ada`},
-		"jurgen.muller": {"preferred_username": "jürgen.müller"},
-		"ivan":          {"preferred_username": "иван7", "name": "Иван", "email": "ivan+chat@example.com"},
-		"ivan.kos":      {"preferred_username": "иван.k", "name": "Ivan Kos"},
-		"gg":            {"name": "Gus Green", "email": "gg@example.com", "email_verified": true},
-		"gus.green":     {"name": "Gus Green", "email": "gg@example.com"},
-		"gia.green":     {"given_name": "Gia", "family_name": "Green"},
-		"taro":          {"name": "山田 Taro"},
-		"":              {"name": "山田太郎"},
+		"Ada_L@corp.example": {"preferred_username": "Ada_L@corp.example", "name": "Ada Lovelace"},
+		"ada":                {"preferred_username": `CORP\ada`},
+		"jurgen.muller":      {"preferred_username": "jürgen.müller"},
+		"ivan":               {"preferred_username": "иван7", "name": "Иван", "email": "ivan+chat@example.com"},
+		"ivan.kos":           {"preferred_username": "иван.k", "name": "Ivan Kos"},
+		"gg":                 {"name": "Gus Green", "email": "gg@example.com", "email_verified": true},
+		"gus.green":          {"name": "Gus Green", "email": "gg@example.com"},
+		"gia.green":          {"given_name": "Gia", "family_name": "Green"},
+		"taro":               {"name": "山田 Taro"},
+		"":                   {"name": "山田太郎"},
 	} {
 		if got := New(chat.Provider{}).personOf(all).Username; got != want {
 			t.Errorf("%v: got %q, want %q", all, got, want)
