@@ -23,11 +23,11 @@ func fullServer(t *testing.T, ballast string) (a *album, hog string) {
 	s.kill(0)
 	dir, hog := filepath.Join(disk, "n1"), filepath.Join(disk, "hog")
 	_ = os.Remove(filepath.Join(s.dirs[0], "admin.sock")) // which cannot be copied
+	a.must(os.RemoveAll(filepath.Join(s.dirs[0], "ballast")))
 	copyTree(t, s.dirs[0], dir)
 	s.dirs[0] = dir
 	s.launch(0, parleyd("serve", "--data", dir, "--ballast", ballast, "--file-grace", "1s", "--purge-after", "1s"))
 	a.untilWell()
-	s.level()
 	realnettest.Until(t, "a full disk", func() bool {
 		brim(t, hog)
 		return s.hasSpace(0, "full")
