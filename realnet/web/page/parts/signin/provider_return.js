@@ -186,7 +186,8 @@ function attemptSignIn(trip, goOn, kept = false) {
         '',
         button('Try again', () => beginAgain(), '.primary'),
         button('Use another account', useAnother),
-        withSignOutLink(el('p.hint', `If ${providerName()} lets you choose no other account, sign out there first.`)),
+        ['E_NOT_ADMITTED', 'E_SUSPENDED'].includes(error.code) &&
+          withSignOutLink(el('p.hint', `If ${providerName()} lets you choose no other account, sign out there first.`)),
         textButton('Back', back),
       );
       showError(error);
