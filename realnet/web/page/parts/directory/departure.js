@@ -30,7 +30,7 @@ export async function waysBack(name) {
     node: matters ? el('section.belongings', el('h3', 'Ways back in'), el('p.hint', hints.join(' ')), boxes) : '',
     async close() {
       for (const [i, { hash }] of invites.entries())
-        if (boxes[i].querySelector('input')?.checked) await runNow({ revokeInvite: { hash } });
+        if (hash && boxes[i].querySelector('input')?.checked) await runNow({ revokeInvite: { hash } });
     },
   };
 }
