@@ -83,11 +83,11 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	c.give(chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 49, LifeNs: chat.MaxInviteLifeNs})
 
 	ada.clicks("Administration", "Lea Brandt", "Offboard")
-	ada.sees("#dialog", "ada is not a member of #ops")
+	ada.sees("p", "ada is not a member of #ops")
 	ada.clicks("End the invite by an operator, with 49 uses left", "Offboard")
 	ada.sees("#dialog-title", "lea is offboarded")
 	ada.clicks("Done", "Lea Brandt", "Offboard")
-	ada.sees("#dialog", "stays suspended")
+	ada.sees("p", "stays suspended")
 	ada.until("!document.getElementById('dialog').textContent.includes('49 uses')")
 }
 
