@@ -188,6 +188,12 @@ func (r *refresher) dueAt(m *Machine, t chat.RefreshToken) int64 {
 	return t.Due
 }
 
+// isSample says whether a failed renewal was only that first one. It was not due, so it puts nobody in doubt.
+func (r *refresher) isSample(m *Machine, j *refreshJob, in RefreshDone) bool {
+	wasDue := j.token.DoubtSince != 0 || r.dueAt(m, j.token) <= m.clusterNow(m.now)
+	return m.cfg.CompareRenewals && in.ID == 1 && !wasDue && in.Claims.RefreshToken == ""
+}
+
 // signedIn notes how long the token of a sign-in lasts, and returns the claims as the feature level allows them.
 func (r *refresher) signedIn(m *Machine, c chat.Claims) chat.Claims {
 	if within := c.RenewWithinNs(); within != 0 {
@@ -213,6 +219,9 @@ func (r *refresher) done(m *Machine, in RefreshDone, out *Output) {
 		r.renewWithinNs = max(r.renewWithinNs, in.Claims.RenewWithinNs())
 		r.confirmed(m, j, in.ID)
 		j.answer = j.refreshed(m, in, false)
+	case r.isSample(m, j, in):
+		r.jobs = slices.Delete(r.jobs, i, i+1)
+		return
 	case m.cfg.CompareRenewals:
 		j.at = m.now + retryPause(p)
 		j.answer = j.failed(m, in, r.isFinal(m, j, in))

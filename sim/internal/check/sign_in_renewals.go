@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -19,13 +20,14 @@ import (
 type heldToken struct {
 	grant    *proofs.Grant
 	owner    *credentials
+	brought  raft.Index // by a sign-in
 	expires  int64      // cluster time, as the provider has announced; 0: never
 	failed   raft.Index // the entry of its first failure, or 0
 	wasAlone bool       // at some time no other account had a token
 }
 
 func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
-	t := &heldToken{grant: g, owner: owner}
+	t := &heldToken{grant: g, owner: owner, brought: s.entry.Index}
 	if told.TokenLifeSec != 0 {
 		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
 	}
@@ -94,9 +96,8 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	if i := slices.IndexFunc(told, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
 		s.replaced[told[i-1].RefreshToken] = s.entry.Term
 	}
-	if renewed := s.hold(t.grant, t.owner, cmd.Claims); renewed.expires == 0 {
-		renewed.expires = t.expires
-	}
+	renewed := s.hold(t.grant, t.owner, cmd.Claims)
+	renewed.brought, renewed.expires = t.brought, cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
 		s.demand(slices.ContainsFunc(told, s.excludes), "devices end although the provider confirms the person")
 		s.devicesEnded(cmd.Account, out, true)
@@ -120,7 +121,9 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	outages, expired := len(t.grant.Outages), t.expires != 0 && now >= t.expires
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
 	s.demand(t.grant.Denied || overdue || outages > 1 || outages == 1 && (alone || expired), "an outage of the provider ends devices")
-	hasAnother := s.k.Ledger.Model.Account(cmd.Account).HasRefreshToken()
+	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
+	hasAnother := left != nil
+	s.demand(!hasAnother || left.brought < t.brought, "devices end although the provider has not refused the newest sign-in")
 	s.demand(!hasAnother || out.Message == nil, "the end of one session is called a removal")
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
