@@ -53,7 +53,7 @@ func TestSignUpWithAFullName(t *testing.T) {
 	zoe.submit("name", "Zoë Müller", "password", password)
 	zoe.sees(".error", "account name, such as zoe.muller")
 	zoe.click("Create an account")
-	for typed, proposed := range map[string]string{"Łukasz O’Brien-Weiß": "lukasz.obrien-weiss", "  李 Wei! ": "wei", strings.Repeat("Abcd ", 9): "abcd.abcd.abcd.abcd.abcd.abcd"} {
+	for typed, proposed := range map[string]string{"Łukasz O’Brien-Weiß": "lukasz.obrien-weiss", "  李 Wei! ": "wei", strings.Repeat("Abcd ", 9): "abcd.abcd.abcd.abcd.abcd.abcd.ab"} {
 		zoe.write("[name=name]", typed)
 		zoe.hasValue("account", proposed)
 	}
