@@ -28,10 +28,19 @@ func (m *Machine) usesReserve() bool {
 // askForBallast has the shell release some ballast, if little room is left for cmd. Whoever gave cmd repeats it if it is refused.
 func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	r := &m.room
-	if m.needsReserve() && r.ballast > 0 && !r.asked && r.free+r.released < m.cfg.HardSpace && !chat.InfoOf(cmd).Background {
+	if !m.needsReserve() || r.ballast == 0 || r.asked {
+		return
+	}
+	if r.free+r.released < m.cfg.HardSpace && r.hasBallastFor(chat.InfoOf(cmd)) {
 		r.asked = true
 		out.Notes = append(out.Notes, Note{Kind: BallastWanted})
 	}
+}
+
+// hasBallastFor gives the commands of mere members only the first part of the ballast. Each page sends a Void when it connects,
+// so a few reloads would otherwise leave nothing for the operator, or for a start.
+func (r *room) hasBallastFor(cmd chat.Info) bool {
+	return !cmd.Background && (cmd.From != chat.FromAccounts || r.released == 0)
 }
 
 // reserveIsSpent reports whether no entry can be taken until somebody frees space outside Parley.

@@ -39,3 +39,24 @@ func TestErasingInTheReserve(t *testing.T) {
 	a.step(replica.Disk{Free: -61 << 20, Released: 64 << 20})
 	a.want(a.ask(ada, retention), session.NotApplied, "E_NO_SPACE")
 }
+
+// Each page sends a Void when it connects. While another program fills the disk, those must not use up the ballast.
+func TestMembersLeaveBallastForTheOperator(t *testing.T) {
+	a, people := inTeam(t, "ada")
+	a.useReserve = true
+	a.site.Crash()
+	a.open()
+	a.want(a.do(people[0], chat.Void{}), session.Applied, "")
+	asked := func() bool { return slices.Contains(a.notes, replica.Note{Kind: replica.BallastWanted}) }
+
+	a.step(replica.Disk{Free: -32 << 20, Ballast: 32 << 20, Released: 32 << 20})
+	a.want(a.do(people[0], chat.Void{}), session.NotApplied, "E_NO_SPACE")
+	if asked() {
+		t.Fatal("a member's command takes the rest of the ballast")
+	}
+	a.step(replica.Calls{List: []replica.Call{{ID: 1 << 40, Query: replica.Operate{Command: chat.SetRetention{}}}}})
+	a.wait(time.Second)
+	if !asked() {
+		t.Error("an operator's command gets no ballast")
+	}
+}

@@ -298,8 +298,12 @@ func TestFullDiskHoldsUpNoDialog(t *testing.T) {
 		Outbox.add(box, { id: 'erase', dialog: true }, 60000);
 		seen.push(refuse(61000), refuse(64000));
 		box.lines.shift();
-		seen.concat([65000, 66000, 67000, 68000].map(refuse)).join(' ')`)
-	if want := "waits waits E_NO_SPACE waits waits waits E_NO_SPACE"; err != nil || got.String() != want {
+		seen.push(...[65000, 66000, 67000, 68000].map(refuse));
+		box.lines.shift();
+		Outbox.add(box, { id: 'read mark' }, 70000);
+		Outbox.add(box, { id: 'proof before erasing', secret: true }, 70000);
+		seen.concat(refuse(74000)).join(' ')`)
+	if want := "waits waits E_NO_SPACE waits waits waits E_NO_SPACE E_NO_SPACE"; err != nil || got.String() != want {
 		t.Errorf("%v (%v), want %s", got, err, want)
 	}
 }

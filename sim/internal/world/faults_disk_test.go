@@ -415,3 +415,18 @@ func TestOnlyVoterUsesItsBallast(t *testing.T) {
 		}
 	}
 }
+
+// A leader of several voters keeps its ballast, which would not let the others take an entry.
+func TestFullMajorityKeepsItsBallast(t *testing.T) {
+	w := underWay(t, 1, func(p *plan.Plan) { p.Voters = 3 })
+	leader := w.leader()
+	for i, s := range w.Servers {
+		w.strike(plan.Fault{ID: uint64(1 + i), Kind: plan.NoSpace, On: s.Name, For: plan.Span(2 * time.Second), Arg: hardSpace - 1})
+	}
+	w.run(w.now + time.Second)
+	leader.Call(replica.Call{ID: 1 << 40, Query: replica.Operate{Command: chat.SetRole{Name: "nobody"}}})
+	w.run(w.now + 500*time.Millisecond)
+	if w.failure != nil || !leader.Status.Full {
+		t.Errorf("full: %t, failure: %v", leader.Status.Full, w.failure)
+	}
+}

@@ -336,7 +336,8 @@ const Outbox = (() => {
    * @param {Box} box @param {number} now
    */
   function holdsUpDialog({ lines }, now) {
-    return lines[0].dialog ? lines[0].tries > 3 : lines.some((l) => l.dialog && Math.abs(now - l.added) > 3000);
+    const dialog = lines.find((l) => l.dialog || l.secret);
+    return dialog === lines[0] ? dialog.tries > 3 : dialog && Math.abs(now - dialog.added) > 3000;
   }
 
   /** @param {Received.Reply} reply */
