@@ -3,6 +3,8 @@ package realnet
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -110,12 +112,24 @@ func (p *peer) describeCopy(now time.Duration) string {
 		NodeName(p.id), s.from, (now - s.last).Round(time.Second))
 }
 
-// describeCopies adds the copies of peers to a status. parleyd status knows them by their topics.
+// copyTopic and a server's name are the topic of a warning about a copy. parleyd status knows such warnings by it.
+const copyTopic = "cluster copy of "
+
+// describeCopies adds the copies of peers to a status.
 func (s *Server) describeCopies(reply *wire.StatusReply) {
 	for _, p := range *s.roster.peers.Load() {
 		if text := p.describeCopy(s.now()); text != "" {
-			reply.WarningTopics = append(reply.WarningTopics, "cluster copy of "+NodeName(p.id))
+			reply.WarningTopics = append(reply.WarningTopics, copyTopic+NodeName(p.id))
 			reply.Warnings = append(reply.Warnings, text)
 		}
 	}
+}
+
+// publicStatus is wire.PublicStatus without a warning for copies. It has no topics, so its reader would call a sound cluster degraded.
+func publicStatus(all *wire.StatusReply) *wire.StatusReply {
+	public := wire.PublicStatus(all)
+	if !slices.ContainsFunc(all.WarningTopics, func(topic string) bool { return !strings.HasPrefix(topic, copyTopic) }) {
+		public.Warnings = nil
+	}
+	return public
 }

@@ -163,6 +163,9 @@ func TestTwinRefused(t *testing.T) {
 	s.level()
 	says(t, cli.ExitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
 	s.untilCopyIsNamed("n1")
+	if r, err := realnet.AskStatus(t.Context(), s.addresses[1]); err != nil || len(r.GetWarnings()) > 0 {
+		t.Errorf("a status without the secret has the warnings %q (%v), so its exit code changes", r.GetWarnings(), err)
+	}
 	c.say(10)
 	s.level()
 	c.check(realnettest.NewFeed(c.bob))

@@ -36,9 +36,10 @@ func ParseRecipients(text string) (*Recipients, error) {
 	if IsSecret(text) {
 		return nil, errors.New("that is the secret key, which no server may hold. Give the public key: age-keygen -y FILE prints it")
 	}
-	words := strings.Fields(separators.Replace(comment.ReplaceAllString(strings.ReplaceAll(text, "\ufeff", ""), " ")))
-	if len(words) == 0 && strings.Contains(text, "age1") {
-		return nil, errors.New("the key is inside a comment, which lasts from # to the end of the line. Give only the key, age1…")
+	text = strings.ReplaceAll(text, "\ufeff", "")
+	words := strings.Fields(separators.Replace(comment.ReplaceAllString(text, " ")))
+	if len(words) == 0 && strings.Contains(text, "age1") || joinedLines.MatchString(text) {
+		return nil, errors.New("a key is inside a comment, which lasts from # to the end of the line. Give only the keys, age1…")
 	}
 	if len(words) == 0 {
 		return nil, errors.New("it is empty. Give a public key: age-keygen -y FILE prints it")
@@ -63,6 +64,9 @@ func ParseRecipients(text string) (*Recipients, error) {
 var (
 	comment    = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
 	separators = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
+
+	// A key in the comment behind another key may be meant too. Its owner would learn only at a restore that it was skipped.
+	joinedLines = regexp.MustCompile(`(^|[\r\n])[^#\r\n]*age1[^#\r\n]*#[^\r\n]*age1\w{58}`)
 )
 
 // explainRecipient says what somebody has given in place of a public key. word is the part of text that is none.

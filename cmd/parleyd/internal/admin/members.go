@@ -126,6 +126,8 @@ func askToChange(ctx context.Context, data string, call func(context.Context) er
 		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "parleyd status names them, and the ways to make room")
 	case errors.As(err, &refused):
 		return refused
+	case errors.Is(err, realnet.ErrUndecided) && errors.As(err, new(*cli.FullDisksError)):
+		return cli.Fail(cli.ExitNobody, err, "parleyd status names the ways to make room")
 	case errors.Is(err, realnet.ErrUndecided):
 		return cli.Fail(cli.ExitNobody, err, "parleyd members shows who is missing. "+cli.MajorityRemedy)
 	default:

@@ -40,8 +40,26 @@ func noSpaceError(data string, refused *realnet.RefusedError) error {
 	return &Error{ExitNo, explainedRefusal{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
 }
 
+// FullDisksError is a call that got no answer while servers had full disks. It wraps the call's error, on which exit codes depend.
+type FullDisksError struct {
+	Servers []string
+	Err     error
+}
+
+// noMajorityGuess is in the error of each call that got no answer in time.
+const noMajorityGuess = "is there a majority?"
+
+// Error names the servers in place of the guess at a missing majority.
+func (e *FullDisksError) Error() string {
+	cause := "the disk is full on " + strings.Join(e.Servers, ", ") + "."
+	return strings.TrimSuffix(strings.Replace(e.Err.Error(), noMajorityGuess, cause, 1), ".")
+}
+
+// Unwrap returns Err.
+func (e *FullDisksError) Unwrap() error { return e.Err }
+
 // blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
-func blameFullDisks(data string) error {
+func blameFullDisks(data string, unanswered error) error {
 	home, err := realnet.LoadHome(data)
 	keys, keysErr := realnet.ReadKeys(data)
 	if errors.Join(err, keysErr) != nil {
@@ -68,5 +86,5 @@ func blameFullDisks(data string) error {
 	if 2*len(full) < len(servers) {
 		hint = freeSpaceRemedy + ".\nMeanwhile give the command on another server, and start those that are down"
 	}
-	return &Error{ExitNo, fmt.Errorf("no answer in time: the disk is full on %s. The command may still take effect", strings.Join(full, ", ")), hint}
+	return &Error{ExitNo, &FullDisksError{full, unanswered}, hint}
 }

@@ -37,8 +37,8 @@ func AskServer(ctx context.Context, data string, call func(context.Context) erro
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
 func ExplainCallError(data string, err error) error {
-	if err != nil && strings.Contains(err.Error(), "is there a majority?") {
-		if full := blameFullDisks(data); full != nil {
+	if err != nil && strings.Contains(err.Error(), noMajorityGuess) {
+		if full := blameFullDisks(data, err); full != nil {
 			return full
 		}
 	}

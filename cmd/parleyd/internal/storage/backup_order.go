@@ -93,11 +93,16 @@ func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
 	var found []listedBackup
 	clusters := map[string]bool{}
 	for _, e := range entries {
-		if parts := backupName.FindStringSubmatch(e.Name()); parts != nil && e.Mode().IsRegular() {
-			index, _ := backupfiles.Folder{Place: folder.Place()}.IndexOf(ctx, e.Name()) // without it, the date counts
-			found = append(found, listedBackup{e.Name(), parts[2], parts[3], index})
-			clusters[parts[2]] = true
+		parts := backupName.FindStringSubmatch(e.Name())
+		if parts == nil {
+			continue
 		}
+		b := listedBackup{name: e.Name(), cluster: parts[2], date: parts[3]}
+		if e.Mode().IsRegular() { // opening a pipe would hang
+			b.index, _ = backupfiles.Folder{Place: folder.Place()}.IndexOf(ctx, b.name) // without it, the date counts
+		}
+		found = append(found, b)
+		clusters[b.cluster] = true
 	}
 	if err != nil || len(found) == 0 {
 		return "", err

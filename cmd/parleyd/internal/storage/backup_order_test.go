@@ -2,6 +2,8 @@ package storage
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -62,5 +64,19 @@ func TestNewestBackupsFollowTheLog(t *testing.T) {
 		n.put(n.home, now.Add(day), 20) + "  # dated in the future"
 	if hint, err := newestBackups(t.Context(), backupDirectory(n.dir)); !strings.Contains(hint, ":\n  "+want) {
 		t.Errorf("%s (%v), want %s", hint, err, want)
+	}
+}
+
+// A link to a backup on another disk is listed like the backup.
+func TestNewestBackupsListLinks(t *testing.T) {
+	t.Parallel()
+	n, dir := newNights(t), t.TempDir()
+	file := n.put(n.home, time.Now().Add(-day), 40)
+	link := filepath.Join(dir, filepath.Base(file))
+	if err := os.Symlink(file, link); err != nil {
+		t.Skip(err)
+	}
+	if hint, err := newestBackups(t.Context(), backupDirectory(dir)); !strings.Contains(hint, link) {
+		t.Errorf("%q (%v), want %s", hint, err, link)
 	}
 }
