@@ -164,7 +164,7 @@ func (r *refresher) findDue(m *Machine) {
 // follow gives a job the present state of its token, and says whether the job goes on.
 func (j *refreshJob) follow(t chat.RefreshToken) bool {
 	if t.Version != j.token.Version {
-		if _, failed := j.answer.(chat.RefreshFailed); !failed || t.DoubtSince == 0 {
+		if !j.isFailureStored(t) {
 			return false
 		}
 		j.answer, j.at = nil, j.doubt.retryAt
@@ -174,6 +174,17 @@ func (j *refreshJob) follow(t chat.RefreshToken) bool {
 	}
 	j.token = t
 	return true
+}
+
+// isFailureStored says whether a token has changed only by the job's own report of a failure.
+func (j *refreshJob) isFailureStored(t chat.RefreshToken) bool {
+	switch answer := j.answer.(type) {
+	case chat.RefreshFailed:
+		return t.DoubtSince != 0
+	case chat.Refreshed: // below level Continuity, it also stores a token that was rotated without claims
+		return j.doubt.since != 0 && answer.Claims.RefreshToken == t.Token
+	}
+	return false
 }
 
 // dueAt is the cluster time at which to renew a token.

@@ -17,6 +17,10 @@ import (
 // an outage if they outnumber the witnesses, whom the provider may have answered from a cache.
 const quorumOfWitnesses = 3
 
+// maxFailedWitnesses ends an inquiry in which most renewals fail. Otherwise one refusal would make the leader ask a
+// provider that is in trouble about the whole team, and put everybody in doubt.
+const maxFailedWitnesses = 16
+
 // inquiry compares the refused accounts with others. A new leader begins its own.
 type inquiry struct {
 	wanted   bool          // a refusal has come since the last one began
@@ -25,6 +29,23 @@ type inquiry struct {
 	renewed  []chat.UID    // the witnesses that have worked, sorted
 	outageAt int64         // cluster time at which one last found an outage
 	tendedAt time.Duration
+
+	failed     int  // the tokens that have begun to fail since it began
+	unanswered int  // those of them that got a time-out or status 429
+	undecided  bool // the last one has not shown that the provider works
+}
+
+// noteFirstFailure counts a token that has worked until now.
+func (q *inquiry) noteFirstFailure(f chat.TokenFailure) {
+	q.failed++
+	if !f.IsRefusal() {
+		q.unanswered++
+	}
+}
+
+// isFutile says whether further witnesses would only add to the provider's load.
+func (q *inquiry) isFutile() bool {
+	return q.failed > len(q.renewed) && (q.failed >= maxFailedWitnesses || q.unanswered >= quorumOfWitnesses)
 }
 
 // doubt is what a job knows of the failures of its token.
@@ -42,6 +63,9 @@ func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 	d, was, clock := &j.doubt, j.doubt, m.clusterNow(m.now)
 	d.since, d.failure, d.finalAfter = cmp.Or(d.since, clock), in.failure(), 0
 	d.retryAt = j.at
+	if was.since == 0 && !j.token.Spare {
+		r.inquiry.noteFirstFailure(d.failure)
+	}
 	if !d.failure.IsRefusal() {
 		return false
 	}
@@ -59,11 +83,12 @@ func (r *refresher) isFinal(m *Machine, j *refreshJob, in RefreshDone) bool {
 		r.askLastTime(j) // this request had left before the witnesses answered
 		return false
 	}
-	if !t.Spare {
-		r.inquiry.wanted = true
-		if was.refusedID == 0 {
-			r.inquiry.nextAt = 0
-		}
+	switch q := &r.inquiry; {
+	case t.Spare:
+	case was.refusedID == 0 && !q.undecided:
+		q.wanted, q.nextAt = true, 0
+	case q.undecided || r.isRipe(m, j): // in between, witnesses could decide nothing
+		q.wanted = true
 	}
 	return false
 }
@@ -76,16 +101,20 @@ func (r *refresher) confirmed(m *Machine, j *refreshJob, id uint64) {
 		q.renewed = slices.Insert(q.renewed, i, account)
 	}
 	for i := range r.jobs {
-		if other := &r.jobs[i]; other.token.Account == account && id > other.doubt.refusedID && r.isRipe(m, other.doubt) {
+		if other := &r.jobs[i]; other.token.Account == account && id > other.doubt.refusedID && r.isRipe(m, other) {
 			r.askLastTime(other)
 		}
 	}
 }
 
 // isRipe says whether a token was refused for long enough to be judged. invalid_grant needs no time, except after an
-// outage: a provider may come back for one account after another.
-func (r *refresher) isRipe(m *Machine, d doubt) bool {
-	return d.failure >= chat.TokenInvalid && d.refusedSince > r.inquiry.outageAt || r.hasLasted(m, d)
+// outage: a provider may come back for one account after another. Other errors are judged before the token expires,
+// or a departure would pass for an expiry.
+func (r *refresher) isRipe(m *Machine, j *refreshJob) bool {
+	d, expires := j.doubt, j.token.Expires
+	expiresSoon := expires != 0 && time.Duration(expires-m.clusterNow(m.now)) <= 2*retryPause(m.chat.Provider())
+	needsNoTime := d.failure >= chat.TokenInvalid || d.failure.IsRefusal() && expiresSoon
+	return needsNoTime && d.refusedSince > r.inquiry.outageAt || r.hasLasted(m, d)
 }
 
 // hasLasted says whether a token was refused for a whole interval without an outage.
@@ -113,12 +142,15 @@ func (r *refresher) inquire(m *Machine) {
 	q.tendedAt = m.now
 	if q.after == 0 && q.wanted && m.now >= q.nextAt {
 		q.wanted, q.after, q.nextAt = false, r.lastID, m.now+pause/2
+		q.failed, q.unanswered = 0, 0
 	}
 	if q.after != 0 {
 		c := r.takeCensus(m)
 		missing := max(c.refused, quorumOfWitnesses) - len(q.renewed)
-		if c.refused > 0 && missing > 0 && c.asked+len(c.idle) > 0 {
-			r.callWitnesses(c.idle, missing-c.asked)
+		if q.isFutile() {
+			q.nextAt = m.now + pause
+		} else if c.refused > 0 && missing > 0 && c.asked+len(c.idle) > 0 {
+			r.callWitnesses(c.idle, min(missing, maxRefreshes)-c.asked)
 			return
 		}
 		r.conclude(m, c)
@@ -173,11 +205,12 @@ func (r *refresher) conclude(m *Machine, c census) {
 	if !works && c.refused > 1 {
 		q.outageAt = m.clusterNow(m.now)
 	}
+	q.undecided = !works && c.refused > 0
 	for i := range r.jobs {
 		j := &r.jobs[i]
 		// A team's only linked account never has a witness, so time alone must tell.
 		alone := c.all == 1 && j.doubt.failure >= chat.TokenInvalid && r.hasLasted(m, j.doubt)
-		if alone || works && j.doubt.refusedID <= q.after && r.isRipe(m, j.doubt) {
+		if alone || works && j.doubt.refusedID <= q.after && r.isRipe(m, j) {
 			r.askLastTime(j)
 		}
 	}

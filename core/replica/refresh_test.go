@@ -18,6 +18,7 @@ type company struct {
 	size    int
 	lifeSec uint64
 	fails   func(person int) chat.TokenFailure
+	rotates bool // a failure brings the next token, as when only UserInfo refuses
 	asked   int
 }
 
@@ -63,8 +64,12 @@ func (c *company) run(d time.Duration) {
 			var n int
 			fmt.Sscan(r.Token, &n)
 			c.asked++
+			var next chat.Claims
+			if c.rotates {
+				next.RefreshToken = fmt.Sprint(n, c.asked)
+			}
 			if failure := c.fails(n); failure != 0 {
-				c.step(replica.RefreshDone{ID: r.ID, Failure: failure, Trouble: "no"})
+				c.step(replica.RefreshDone{ID: r.ID, Failure: failure, Trouble: "no", Claims: next})
 			} else {
 				c.step(replica.RefreshDone{ID: r.ID, Claims: chat.Claims{Subject: r.Subject, TokenLifeSec: c.lifeSec}})
 			}
@@ -216,5 +221,67 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 				t.Errorf("token %d is kept", dead)
 			}
 		}
+	}
+}
+
+// A provider that goes on rotating a leaver's token, and refuses only UserInfo, does not begin the doubt anew each time.
+func TestRotationKeepsTheDoubt(t *testing.T) {
+	for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
+		c := startCompany(t, level, 3, 0)
+		c.fails, c.rotates = failFirst(1, chat.TokenRefused), true
+		c.run(3 * renewEvery)
+		c.wantSignedIn(fmt.Sprint("at level ", level), 2)
+	}
+}
+
+// startHourly returns a company that is renewed each hour, and in which p0 is due in a minute, long before the others.
+func startHourly(t *testing.T, size int, lifeSec uint64) *company {
+	c := startCompany(t, chat.Continuity, 1, lifeSec)
+	p := c.m.Chat().Provider()
+	p.RefreshSec = 3600
+	c.operator(chat.SetProvider{Provider: p})
+	c.wait(min(time.Hour, time.Duration(lifeSec)*time.Second/2) - time.Minute)
+	for c.lifeSec = 0; c.size < size; c.size++ {
+		c.signIn(c.size, c.size)
+	}
+	c.wantSignedIn("at first", size)
+	return c
+}
+
+// One refusal makes the leader ask about a few others, never about the whole team or again and again.
+func TestInquiryIsNoStorm(t *testing.T) {
+	for name, row := range map[string]struct {
+		others chat.TokenFailure
+		lasts  time.Duration
+		most   int
+	}{
+		"429 for the witnesses": {chat.TokenUnanswered, 20 * time.Second, 8},
+		"a short outage":        {chat.TokenRefused, 20 * time.Second, 22},
+		"a leaver's 500":        {0, 5 * time.Minute, 10},
+	} {
+		c := startHourly(t, 40, 1200)
+		c.fails = func(n int) chat.TokenFailure {
+			if n == 0 {
+				return chat.TokenRefused
+			}
+			return row.others
+		}
+		c.run(time.Minute + row.lasts)
+		if c.asked < 4 || c.asked > row.most {
+			t.Errorf("%s: %d renewals, want 4 to %d", name, c.asked, row.most)
+		}
+		c.wantSignedIn(name, 40)
+	}
+}
+
+// A leaver whose token would expire before an interval of refusals has passed still counts as removed.
+func TestShortTokenHidesNoDeparture(t *testing.T) {
+	c := startHourly(t, 3, 600)
+	c.fails = failFirst(1, chat.TokenRefused)
+	c.run(3 * time.Minute)
+	c.wantSignedIn("after the first refusals", 3)
+	c.run(3 * time.Minute)
+	if a := c.m.Chat().Accounts("p0", 1)[0]; !a.Removed || a.Devices != 0 {
+		t.Errorf("when the token expires, the account is %+v", a)
 	}
 }
