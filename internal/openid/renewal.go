@@ -32,7 +32,8 @@ func FailureOf(err error) chat.TokenFailure {
 // expiryWords are descriptions that mean only that the person must sign in again: Entra's codes for a sign-in frequency,
 // an idle token and an expired second factor, and the words of Google, Dex and Keycloak. "Expired or revoked" is none.
 var expiryWords = regexp.MustCompile(
-	`(?i)^AADSTS(70043|700082|50078)\b|\binvalid_rapt\b|^(refresh token (is |has )?expired|token is not active)\.?$`)
+	`(?i)^AADSTS(70043|700082|50078)\b|\b(invalid_rapt|rapt_required)\b|` +
+		`^(refresh token (is |has )?expired|token is not active)\.?$`)
 
 // classify adds to explained what kind of answer the token endpoint has given.
 func classify(explained, cause error) error {
@@ -41,7 +42,7 @@ func classify(explained, cause error) error {
 		return explained
 	}
 	switch status := answer.Response.StatusCode; {
-	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status == http.StatusGatewayTimeout:
+	case isNoAnswer(status):
 		return explained
 	case status >= http.StatusInternalServerError:
 	case expiryWords.MatchString(answer.ErrorDescription):
@@ -52,13 +53,22 @@ func classify(explained, cause error) error {
 	return tokenRefusal{explained, chat.TokenRefused}
 }
 
-// userInfoRefusal matches the text of an error, which is all that go-oidc keeps of the status.
-var userInfoRefusal = regexp.MustCompile(`^ask UserInfo: .*the answer has status 40[0134]$`)
+func isNoAnswer(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
+}
+
+// userInfoStatus matches the text of an error, which is all that go-oidc keeps of the status.
+var userInfoStatus = regexp.MustCompile(`^ask UserInfo: .*the answer has status ([45]\d\d)$`)
 
 // classifyClaims is classify for a provider that renews a token, and then does not say whose it is.
 func classifyClaims(err error) error {
-	if err != nil && userInfoRefusal.MatchString(err.Error()) {
-		return tokenRefusal{err, chat.TokenRefused}
+	if err == nil {
+		return nil
+	}
+	if match := userInfoStatus.FindStringSubmatch(err.Error()); match != nil {
+		if status, _ := strconv.Atoi(match[1]); !isNoAnswer(status) {
+			return tokenRefusal{err, chat.TokenRefused}
+		}
 	}
 	return err
 }

@@ -22,6 +22,9 @@ func TestFailuresOfARenewal(t *testing.T) {
 		{400, "invalid_grant", "Token has been expired or revoked.", chat.TokenInvalid},
 		{400, "invalid_grant", "Refresh token expired.", chat.TokenExpired},
 		{400, "interaction_required", "AADSTS70043: sign-in frequency", chat.TokenExpired},
+		{400, "invalid_grant", "Token is not active", chat.TokenExpired},
+		{400, "invalid_grant", "reauth related error (invalid_rapt)", chat.TokenExpired},
+		{400, "invalid_grant", "reauth related error (rapt_required)", chat.TokenExpired},
 		{400, "", "", chat.TokenRefused},
 		{400, "admin_policy_enforced", "", chat.TokenRefused},
 		{401, "", "", chat.TokenRefused},
@@ -33,6 +36,25 @@ func TestFailuresOfARenewal(t *testing.T) {
 		if _, err := f.Refresh(t.Context(), "the-secret", "t0ken"); FailureOf(err) != row.want {
 			t.Errorf("%+v is failure %d: %v", row, FailureOf(err), err)
 		}
+	}
+}
+
+// If only UserInfo fails, its status decides whether that is a refusal, and the next token is kept.
+func TestUserInfoFailsAfterARenewal(t *testing.T) {
+	f := start(t, "", Options{})
+	last, _ := f.signIn(t.Context())
+	for status, want := range map[int]chat.TokenFailure{
+		401: chat.TokenRefused, 404: chat.TokenRefused, 410: chat.TokenRefused, 500: chat.TokenRefused,
+		429: chat.TokenUnanswered, 504: chat.TokenUnanswered,
+	} {
+		b := at(oidctest.UserInfoPath, oidctest.Refuse(status, "", ""))
+		b.Tokens = claims{"id_token": nil}
+		f.behave(b)
+		next, err := f.Refresh(t.Context(), oidctest.ClientSecret, last.RefreshToken)
+		if FailureOf(err) != want || next.RefreshToken == "" {
+			t.Fatalf("status %d is failure %d, with the token %q: %v", status, FailureOf(err), next.RefreshToken, err)
+		}
+		last = next
 	}
 }
 
