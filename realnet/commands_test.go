@@ -310,7 +310,7 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Settings.QuietDays = 0
 			older = append(older, c)
 		case chat.Refreshed:
-			c.Claims.TokenLifeSec, c.Date = 0, c.Date-1 // the sample numbers its fields in turn
+			c.Claims.TokenLifeSec, c.Claims.Aliases, c.Date = 0, nil, c.Date-2 // the sample numbers its fields in turn
 			older = append(older, c)
 			c.Claims.OldSession = false
 			older = append(older, c)

@@ -140,8 +140,8 @@ func (w *providerWorkers) signIn(job replica.CheckProof, secrets wire.Secrets, s
 		return refuse(chat.ProviderAway, err)
 	}
 	person, err := w.clientFor(job.Provider).Exchange(ctx, secret, secrets.Proof)
-	if err == nil && len(secrets.Invite) == 0 { // an invite is the way in if UserInfo never works
-		err = w.checkGap(ctx, person)
+	if err == nil {
+		err = w.checkGapOfSignIn(ctx, person, len(secrets.Invite) > 0)
 	}
 	if err != nil {
 		return refuse(openid.CodeOf(err), err)

@@ -86,4 +86,5 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 	for _, line := range []string{"send ada hello", "history ada:1", "history nobody"} {
 		p.prints("bob", exit.NoSuch, line, "no such user")
 	}
+	p.prints("bob", exit.Data, "send ada:1 hello", "is not a name")
 }

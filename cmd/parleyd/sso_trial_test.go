@@ -120,7 +120,7 @@ func TestSignInWithoutUserInfo(t *testing.T) {
 	c.trial("ada", cli.ExitOK, "only the ID token was read")
 	ada := c.signIn(c.redirect(0, "ada"), chat.OK)
 	c.signIn(c.redirect(0, "eve"), chat.ProviderAway) // her domain might admit her
-	c.signIn(c.redirect(0, "lea"), chat.ProviderAway) // her address might be refused
+	c.signIn(c.redirect(0, "lea"), chat.NotAdmitted)  // her address is refused, verified or not
 	c.provider.Add("bob", oidctest.Claims{"email_verified": nil})
 	c.awaitWarning(0, "In doubt: bob.")
 	ada.Say(t, "bob", "confirmed")

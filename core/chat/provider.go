@@ -48,6 +48,10 @@ type Claims struct {
 	OldSession   bool   // the provider has recognized the browser, and not asked lately who uses it
 
 	TokenLifeSec uint64 // how long the refresh token lasts; 0: the provider does not say. It needs level Continuity
+
+	// Aliases are further usernames and addresses, for which nobody vouches. They can keep a leaver out, and never
+	// admit anybody. They need level Continuity.
+	Aliases []string
 }
 
 // The refusals of company sign-in.
@@ -138,6 +142,7 @@ func (p Provider) Trim(c Claims) Claims {
 			*text = ""
 		}
 	}
+	c.Aliases = slices.DeleteFunc(slices.Clone(c.Aliases), func(alias string) bool { return len(alias) > maxClaim })
 	if len(c.RefreshToken) > maxRefreshToken {
 		c.RefreshToken = ""
 	}
@@ -277,27 +282,39 @@ func (r *reader) provider() Provider {
 func (c *Claims) appendTo(b []byte) []byte {
 	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
 	b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted)
+	flags := len(b) - 1 // they share that byte
 	if c.OldSession {
-		b[len(b)-1] |= 2 // the flags share a byte
+		b[flags] |= 2
 	}
 	if c.TokenLifeSec != 0 {
-		b[len(b)-1] |= 4
+		b[flags] |= 4
 		b = appendNumber(b, c.TokenLifeSec)
+	}
+	if len(c.Aliases) > 0 {
+		b[flags] |= 8
+		b = appendTextList(b, c.Aliases)
 	}
 	b = appendText(appendText(b, c.Username), c.DisplayName)
 	return appendText(appendNumber(appendText(b, c.Session), zigzag(c.IssuedAt)), c.RefreshToken)
 }
 
 func (r *reader) claims() Claims {
-	subject, address, domain, groups, flags := r.text(), r.text(), r.text(), readList(r, 1, r.text), r.byte()
-	var life uint64
-	if flags&4 != 0 {
-		life = r.number()
+	c := Claims{Subject: r.text(), Address: r.text(), Domain: r.text(), Groups: readList(r, 1, r.text)}
+	flags := r.byte()
+	c.GroupsOmitted, c.OldSession = flags&1 != 0, flags&2 != 0
+	hasLife, hasAliases := flags&4 != 0, flags&8 != 0
+	if hasLife {
+		c.TokenLifeSec = r.number()
 	}
-	if flags > 7 || flags&4 != 0 && life == 0 {
+	if hasAliases {
+		c.Aliases = readList(r, 1, r.text)
+	}
+	if flags > 15 || hasLife && c.TokenLifeSec == 0 || hasAliases && len(c.Aliases) == 0 {
 		r.fail(errCanonical)
 	}
-	return Claims{subject, address, domain, groups, flags&1 != 0, r.text(), r.text(), r.text(), unzigzag(r.number()), r.text(), flags&2 != 0, life}
+	c.Username, c.DisplayName = r.text(), r.text()
+	c.Session, c.IssuedAt, c.RefreshToken = r.text(), unzigzag(r.number()), r.text()
+	return c
 }
 
 var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("id"), blobColumns("config")...)}

@@ -1,21 +1,19 @@
 package chat
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // NeedsAddress says that a first sign-in must wait for a verified address, which the provider has failed to tell.
-// The address might claim an imported account, or be refused. unverified is the one that is known, if any.
-func (s *State) NeedsAddress(c Claims, unverified string) bool {
-	mayBeIn := func(list string) bool {
-		return unverified == "" || slices.Contains(strings.Split(list, ","), fold(unverified))
+// unverified is the one that is known, if any. The address might be refused, or claim an imported account. Only the
+// first holds up somebody who is invited: an invite is the way in if the provider never verifies the address.
+func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
+	if c.Address != "" || s.linkedTo(c.Subject) != nil {
+		return false
 	}
-	claims := slices.ContainsFunc(s.addresses, func(a claimAddress) bool {
-		return mayBeIn(a.address) && s.claimedBy(a.address) != nil
+	mayClaim := slices.ContainsFunc(s.addresses, func(a claimAddress) bool {
+		return (unverified == "" || a.address == fold(unverified)) && s.claimedBy(a.address) != nil
 	})
-	refused := slices.ContainsFunc(s.refused, func(r refusedAddresses) bool { return mayBeIn(r.list) })
-	return c.Address == "" && s.linkedTo(c.Subject) == nil && (claims || refused)
+	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply finds a known address among the aliases
+	return mayBeRefused || mayClaim && !invited
 }
 
 // Passes says that the allowed domains and groups, if there are any, match the claims.

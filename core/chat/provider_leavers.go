@@ -38,16 +38,34 @@ func (c Offboard) CheckAddresses() error {
 	return nil
 }
 
-// leaverWithAddress finds the account for which the address of the claims is refused, or nil. The username counts too:
-// some providers verify no address, and put it there.
+// knownAs lists the usernames and addresses by which a leaver may be recognized.
+func (c Claims) knownAs() []string { return append([]string{c.Address, c.Username}, c.Aliases...) }
+
+// leaverWithAddress finds the account for which one of the person's addresses is refused, or nil.
 func (s *State) leaverWithAddress(c Claims) *account {
-	address, username := fold(c.Address), fold(c.Username)
-	for _, r := range s.refused {
-		if list := strings.Split(r.list, ","); slices.Contains(list, address) || slices.Contains(list, username) {
-			return s.byUID(r.account)
+	for _, address := range c.knownAs() {
+		for _, r := range s.refused {
+			if slices.Contains(strings.Split(r.list, ","), fold(address)) {
+				return s.byUID(r.account)
+			}
 		}
 	}
 	return nil
+}
+
+// FitAliases gives claims as the level in force can store them. Below level Continuity the aliases go. One that has a
+// suspended person's name becomes the username, by which Apply refuses it. code is that of an invite, or zero.
+func (s *State) FitAliases(c Claims, code InviteHash) Claims {
+	if s.level >= Continuity {
+		return c
+	}
+	for _, alias := range c.Aliases {
+		if code == (InviteHash{}) && s.suspendedNamesake(Claims{Username: alias}) != nil {
+			c.Username = alias
+		}
+	}
+	c.Aliases = nil
+	return c
 }
 
 // ResetEvadesRules says that a company sign-in with this code would link an identity that LinkProvider refuses.

@@ -59,6 +59,8 @@ func TestOffboardingRefusesAddresses(t *testing.T) {
 			equal(t, "label", w.shows("new", SignIn{}, w.vouched(her, code), NotAdmitted).Label, refusedAddress)
 		}
 		w.signIn("new", Claims{Subject: "x", Groups: []string{"chat"}, Username: "LB@corp"}, NotAdmitted)
+		unverified := Claims{Subject: "x", Groups: []string{"chat"}, TokenLifeSec: 600, Aliases: []string{"x", "LB@corp"}}
+		equal(t, "by an alias", w.signIn("new", unverified, NotAdmitted).Label, refusedAddress)
 		w.provePassword("twin")
 		w.shows("twin", LinkProvider{}, w.vouched(her, InviteHash{}), NotAdmitted)
 		equal(t, "verdict", w.s.Verdict(her).Account, "lea")
@@ -129,4 +131,42 @@ func TestHandoverNamesRooms(t *testing.T) {
 		w.s.CheckHandover(b, asker, c[1])
 		equal(t, c[0]+" about "+c[1], fmt.Sprint(b.WithTo, b.WithoutTo), c[2])
 	}
+}
+
+// An alias keeps out a suspended person whose name the proposal respells, at both levels. It claims no account.
+func TestAliasesOnlyKeepOut(t *testing.T) {
+	for _, level := range []uint8{Upkeep, Continuity} {
+		w := withLeaver(t, level)
+		w.operateAll(SetProvider{acme}, Suspend{"lea"})
+		w.imported("ivy", "ivy@example.org")
+		c := Claims{Subject: "x", Groups: []string{"chat"}, Username: "l.ea", Aliases: []string{"L ea"}}
+		stored := w.s.FitAliases(c, InviteHash{})
+		equal(t, "aliases in the log", stored.Aliases != nil, level == Continuity)
+		equal(t, "label", w.signIn("new", stored, NotAdmitted).Label, suspendedName)
+		equal(t, "proposal with an invite", w.s.FitAliases(c, InviteHash{1}).Username, "l.ea")
+		c.Aliases = []string{"ivy@example.org"}
+		equal(t, "account", w.signIn("new", w.s.FitAliases(c, InviteHash{}), OK).Label, "l.ea")
+	}
+}
+
+// A first sign-in waits for a missing address only if that may claim an imported account, or be refused.
+func TestNeedsAddress(t *testing.T) {
+	w, newcomer := withProvider(t), Claims{Subject: "new"}
+	w.signIn("ada", employee("ada"), OK)
+	w.imported("tim", "twins@example.org")
+	w.imported("tom", "twins@example.org")
+	equal(t, "nothing to claim", w.s.NeedsAddress(newcomer, "", false), false)
+
+	w.imported("ivy", "ivy@example.org")
+	for address, want := range map[string]bool{"": true, "Ivy@Example.org": true, "twins@example.org": false, "a@b": false} {
+		equal(t, "unverified "+address, w.s.NeedsAddress(newcomer, address, false), want)
+		equal(t, "invited "+address, w.s.NeedsAddress(newcomer, address, true), false)
+	}
+
+	w.signup("lea")
+	w.operated(Offboard{Name: "lea", UID: w.uid("lea"), Refuse: "lb@corp"}, OK)
+	equal(t, "invited, and perhaps refused", w.s.NeedsAddress(newcomer, "", true), true)
+	equal(t, "known to be another", w.s.NeedsAddress(newcomer, "a@b", false), false)
+	equal(t, "verified", w.s.NeedsAddress(employee("bob"), "", false), false)
+	equal(t, "linked", w.s.NeedsAddress(Claims{Subject: "id-ada"}, "", false), false)
 }

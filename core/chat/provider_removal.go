@@ -31,7 +31,7 @@ type Refreshed struct {
 
 func (c Refreshed) info() Info {
 	info := Info{Kind: 108, Name: "refreshed", Level: Upkeep, From: FromLeader, Rate: Unlimited}
-	if c.Claims.TokenLifeSec != 0 {
+	if c.Claims.TokenLifeSec != 0 || len(c.Claims.Aliases) > 0 {
 		info.Level = Continuity
 	}
 	return info

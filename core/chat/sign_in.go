@@ -130,12 +130,15 @@ const suspendedName = "suspended-name" // a Label of NotAdmitted
 // suspendedNamesake finds a suspended person whom the claims may stand for, or nil. Without a link only names can tell. They prove
 // nothing, so they never give an account: they leave the decision to an administrator, who can invite the person.
 func (s *State) suspendedNamesake(c Claims) *account {
-	username, mailbox, shown := fold(nameIn(c.Username)), fold(nameIn(c.Address)), fold(c.DisplayName)
+	names, shown := c.knownAs(), fold(c.DisplayName)
+	for i, text := range names {
+		names[i] = fold(nameIn(text))
+	}
 	for _, a := range s.byKey {
 		if !a.suspended || a.program || s.isLinked(a) {
 			continue
 		}
-		if a.key == username || a.key == mailbox || shown != "" && fold(a.profile().displayName) == shown {
+		if slices.Contains(names, a.key) || shown != "" && fold(a.profile().displayName) == shown {
 			return a
 		}
 	}

@@ -128,6 +128,9 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version, proof.Claims = asked.Provider.Version, asked.Provider.Trim(proof.Claims)
 		proof.Claims = m.refresher.signedIn(m, proof.Claims)
+	}
+	if proof.Way == chat.ByProvider && !m.unfit() { // an unfit server may have discarded its state
+		proof.Claims = m.chat.FitAliases(proof.Claims, w.call.Invite)
 		if m.refusesResetLink(&w, proof) {
 			proof.Refusal, proof.Claims = chat.NotAdmitted, chat.Claims{}
 		}

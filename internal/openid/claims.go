@@ -159,9 +159,7 @@ func (c *Client) personOf(all claimSet) Person {
 		p.Doubts = append(p.Doubts, doubt)
 	}
 	p.Username = proposeName(all, p.Address)
-	if whole := all.text("preferred_username"); strings.HasPrefix(whole, p.Username+"@") {
-		p.Username = whole // it gives the same name, and package chat compares it with the refused addresses
-	}
+	p.Aliases = aliasesOf(all, p.Username, p.Address)
 	switch {
 	case len(c.provider.Groups) == 0 || p.Groups != nil:
 	case all.find("_claim_names."+c.groupsClaim()) != nil || c.groupsClaim() == "groups" && all.isTrue("hasgroups"):

@@ -1,6 +1,11 @@
 package openid
 
-import "parley/internal/accountname"
+import (
+	"slices"
+	"strings"
+
+	"parley/internal/accountname"
+)
 
 // proposeName gives the wish for a new account, or "". A name admits nobody, so an address that is not verified
 // will do as the last choice.
@@ -13,4 +18,23 @@ func proposeName(all claimSet, verifiedAddress string) string {
 		accountname.Mailbox(all.text("email")),
 		all.text("nickname"),
 	)
+}
+
+// aliasesOf gives the usernames and addresses as the provider spells them, except the known ones. An address also
+// counts without its tag: lea+chat@example.org reaches the mailbox of lea@example.org.
+func aliasesOf(all claimSet, known ...string) (aliases []string) {
+	add := func(text string) {
+		if text != "" && !slices.Contains(known, text) && !slices.Contains(aliases, text) {
+			aliases = append(aliases, text)
+		}
+	}
+	add(all.text("preferred_username"))
+	for _, claim := range []string{"preferred_username", "email", "upn", "name"} {
+		text := strings.TrimSpace(all.text(claim))
+		if _, domain, isAddress := strings.Cut(text, "@"); isAddress {
+			add(text)
+			add(accountname.Mailbox(text) + "@" + domain)
+		}
+	}
+	return aliases
 }

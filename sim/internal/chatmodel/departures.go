@@ -59,7 +59,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		return refusal(chat.Yourself)
 	case c.To != "" && (to == nil || to == a || to.Guest() || to.IsProgram() || to.Suspended):
 		return refusal(chat.BadHandover)
-	case c.Refuse != "" && (!a.Lives() || !addressList.MatchString(c.Refuse)):
+	case c.Refuse != "" && (!a.Lives() || !isAddressList(c.Refuse)):
 		return refusal(chat.BadText)
 	case a.Lives():
 		m.setRole(a, false, a.Guest())

@@ -3,7 +3,6 @@ package chatmodel
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,12 +12,20 @@ import (
 
 // What keeps leavers out and accounts together from level Continuity on, by core/chat/rules/sign-in.md.
 
-var addressList = regexp.MustCompile(`^[\w.-]+@[\w.-]+(,[\w.-]+@[\w.-]+){0,9}$`)
+// isAddressList knows only the mistakes that the crowd makes.
+func isAddressList(text string) bool {
+	list := strings.Split(text, ",")
+	return len(list) <= 10 && !slices.ContainsFunc(list, func(address string) bool {
+		name, domain, _ := strings.Cut(address, "@")
+		return name == "" || domain == ""
+	})
+}
 
 // refuseAddress refuses to link an identity whose address an offboarding has named.
 func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 	for _, a := range m.accounts {
-		if a.Lives() && (slices.Contains(a.refused, lower(c.Address)) || slices.Contains(a.refused, lower(c.Username))) {
+		refuses := func(claim string) bool { return slices.Contains(a.refused, lower(claim)) }
+		if a.Lives() && (refuses(c.Address) || refuses(c.Username) || slices.ContainsFunc(c.Aliases, refuses)) {
 			m.observer.Met(coverage.AddressRefused)
 			return chat.Result{Code: chat.NotAdmitted, Label: "refused-address"}
 		}

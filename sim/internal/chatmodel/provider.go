@@ -159,7 +159,8 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
 	names := func(claim string) bool { return strings.HasPrefix(lower(claim)+"@", a.key+"@") }
 	return a.Lives() && a.Suspended && !a.IsProgram() && !m.isLinked(a, Now) &&
-		(names(c.Username) || names(c.Address) || c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName))
+		(names(c.Username) || names(c.Address) || slices.ContainsFunc(c.Aliases, names) ||
+			c.DisplayName != "" && lower(c.DisplayName) == lower(a.profile.now().displayName))
 }
 
 func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {

@@ -116,6 +116,7 @@ func (who *Person) Claims() chat.Claims {
 	}
 	c.Address = who.Name + "@" + c.Domain
 	if who.Unverified {
+		c.Aliases = []string{c.Address}
 		c.Address, c.Domain = "", ""
 	}
 	return c

@@ -17,9 +17,17 @@ import (
 	"parley/core/replica"
 )
 
-// CheckConversation refuses what can name no account, room or group.
+// CheckConversation is CheckRecipient, but also takes the ways to name the conversation with a deleted account.
 func CheckConversation(name string) error {
-	if !format.ValidConversation(chat.ParseWhere(name).Name) && !format.ValidName(parsePartner(name).Name) {
+	if format.ValidName(parsePartner(name).Name) {
+		return nil
+	}
+	return CheckRecipient(name)
+}
+
+// CheckRecipient refuses what can name no account, room or group.
+func CheckRecipient(name string) error {
+	if !format.ValidConversation(chat.ParseWhere(name).Name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}
 	return nil

@@ -204,7 +204,7 @@ func askNotify(ctx context.Context, s *cluster.Session) (*replica.NotifyState, e
 func chooseLevel(typed string, choose levelChoice) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		name := format.Bare(typed)
-		if err := cluster.CheckConversation(name); err != nil {
+		if err := cluster.CheckRecipient(name); err != nil {
 			return r, err
 		}
 		state, err := askNotify(ctx, s)

@@ -171,7 +171,7 @@ func (o *sending) check(rest []string) error {
 		return &problem.Error{Exit: exit.Usage, Text: "- is standard input only if it stands alone",
 			Hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %s", shell.Word(o.to), shell.Text(strings.Join(rest, " ")))}
 	}
-	return cluster.CheckConversation(o.to)
+	return cluster.CheckRecipient(o.to)
 }
 
 func isStdin(rest []string) bool { return len(rest) == 1 && rest[0] == "-" }
