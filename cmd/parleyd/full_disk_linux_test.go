@@ -15,7 +15,6 @@ import (
 
 // fullServer is a single server with a large file in #videos, on a disk that something else has filled to the brim.
 func fullServer(t *testing.T, ballast string) (a *album, hog string) {
-	tier.Nightly(t, "disks")
 	a = newAlbum(t, 1)
 	s, disk := a.s, proctest.SmallDisk(t, "64m")
 	a.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#videos"}})
@@ -37,6 +36,7 @@ func fullServer(t *testing.T, ballast string) (a *album, hog string) {
 
 // The operator of a single server with a full disk follows the hint of status, and people can write again.
 func TestSingleServerErasesOnAFullDisk(t *testing.T) {
+	tier.Nightly(t, "disks")
 	a, _ := fullServer(t, "8MiB")
 	dir := a.s.dirs[0]
 	a.until(0, "parleyd room delete", "status")
@@ -49,6 +49,7 @@ func TestSingleServerErasesOnAFullDisk(t *testing.T) {
 
 // Without a ballast the refusal names the disk, and what helps.
 func TestFullDiskWithoutBallast(t *testing.T) {
+	tier.Nightly(t, "disks")
 	a, hog := fullServer(t, "0")
 	says(t, cli.ExitNo, "the disk of "+a.s.dirs[0], "room", "delete", "videos", "--confirm", "videos", "--data", a.s.dirs[0])
 	a.must(os.Remove(hog))

@@ -74,7 +74,7 @@ func TestOffboardingDeletedAccount(t *testing.T) {
 }
 
 // Offboarding offers to end the team's invite, and says where the next owner is a member.
-func TestOffboardingClosesWaysBack(t *testing.T) {
+func TestOffboardingDialogClosesWaysBack(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()

@@ -74,7 +74,7 @@ func TestNewestBackupsListLinks(t *testing.T) {
 	file := n.put(n.home, time.Now().Add(-day), 40)
 	link := filepath.Join(dir, filepath.Base(file))
 	if err := os.Symlink(file, link); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	if hint, err := newestBackups(t.Context(), backupDirectory(dir)); !strings.Contains(hint, link) {
 		t.Errorf("%q (%v), want %s", hint, err, link)
