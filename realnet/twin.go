@@ -98,12 +98,14 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 }
 
 // describeCopy says that a copy of the peer has run beside it, or nothing. A server that restarts can also meet the link of its
-// earlier life, but that life is not heard afterwards.
+// earlier life, but that life is not heard afterwards, and its link soon ends.
 func (p *peer) describeCopy(now time.Duration) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.sighted
-	bothRan := p.lives[s.beside] > 0 && time.Duration(p.heard.Load()) > s.first+time.Second
+	heardSince := time.Duration(p.heard.Load()) > s.first+time.Second
+	outlasted := now > s.first+twinFor // a follower hears nothing from another follower
+	bothRan := p.lives[s.beside] > 0 && (heardSince || outlasted)
 	if s.last == 0 || !bothRan || now > s.last+copyShownFor {
 		return ""
 	}
