@@ -123,7 +123,7 @@
 // State: erasure.
 //
 // Entry points: expire, expireDeadline, sweep, sweepDeadline, purge, purgeDeadline, purged, applied, installed, status, summary,
-// readers, survey, previewFetched.
+// readers, survey, previewFetched, pinCount, pinsFetched.
 //
 // Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, store, turns.
 //
@@ -134,7 +134,7 @@
 //
 // State: refresher.
 //
-// Entry points: tend, deadline, applied, clone, summary, done, warning.
+// Entry points: tend, deadline, applied, clone, summary, done, warning, signedIn.
 //
 // Uses: comparing, raft, ready, resigning, room.
 //

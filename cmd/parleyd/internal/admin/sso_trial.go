@@ -74,7 +74,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 func (t trial) remedyFor(refusal string) string {
 	if refusal == "invalid_scope" {
 		return fmt.Sprintf("Parley has asked for %q. Allow these scopes for its client at the provider, "+
-			"or name fewer with parleyd sso set --scopes, and keep offline_access", t.asked.Get("scope"))
+			"or name fewer with parleyd sso set --scopes LIST, and keep offline_access", t.asked.Get("scope"))
 	}
 	return "to begin again: parleyd sso test"
 }
