@@ -18,13 +18,14 @@ func TestDevSample(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	data, addresses := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1)
-	start := func() *devRun {
-		d := startDev(t, data, addresses, "--sample", "--team")
-		d.says(`sign in as ada, with the password "passwordpassword"`)
-		return d
-	}
-	start().end(syscall.SIGINT)
-	d, ada := start(), realnettest.NewPerson("ada", "passwordpassword", addresses)
+	const ready = `sign in as ada, with the password "passwordpassword"`
+	d := startDev(t, data, addresses, "--sample", "--team")
+	d.says("the password of yusuf") // a wait of its own, because 50 hashes take long under the race detector
+	d.says(ready)
+	d.end(syscall.SIGINT)
+	d = startDev(t, data, addresses, "--sample", "--team")
+	d.says(ready)
+	ada := realnettest.NewPerson("ada", "passwordpassword", addresses)
 	defer ada.Close()
 	must := func(r replica.Reply, err error) replica.Reply {
 		t.Helper()
