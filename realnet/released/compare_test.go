@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/internal/tier"
@@ -27,9 +28,14 @@ func TestReleasedReadingCommands(t *testing.T) {
 				t.Errorf("%s has %s, but only later releases have a reading of it", r.Name, command)
 			}
 		}
+		day := time.Now().UTC().Day()
 		was := r.read(t, "released", old, stopped, running)
 		r.promised(t, programsWork)
 		is := r.read(t, "today", today, stopped, running)
+		if time.Now().UTC().Day() != day { // how a date is printed depends on the present day
+			was = r.read(t, "released after midnight", old, stopped, running)
+			is = r.read(t, "today after midnight", today, stopped, running)
+		}
 		for _, fault := range compareOutputs(t, was, is, allowedFor(r.Name)) {
 			t.Error(fault)
 		}
