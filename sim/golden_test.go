@@ -10,7 +10,7 @@ import (
 	"parley/internal/tier"
 )
 
-var rewriteFlag = flag.Bool("rewrite", false, "with TestGolden: write testdata/traces.golden anew")
+var rewriteFlag = flag.Bool("rewrite", false, "with TestGolden: replace testdata/traces.golden with today's traces")
 
 const goldenFile = "testdata/traces.golden"
 

@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-var rollbackWorlds = flag.Int("rollback-worlds", 12, "worlds of TestWholeClusterGoesBack")
+var rollbackWorlds = flag.Int("rollback-worlds", 12, "how many worlds TestWholeClusterGoesBack runs")
 
 // After all servers were put back to an older copy, devices notice it, also behind a compacted log, and skip nothing.
 func TestWholeClusterGoesBack(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"parley/sim/plan"
 )
 
-var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs; 0: a few")
+var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs (default: a few)")
 
 // rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In four of twenty, the crowd
 // tries the ways to sign in instead.

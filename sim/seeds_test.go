@@ -22,18 +22,18 @@ import (
 )
 
 var (
-	profileFlag = flag.String("profile", "lite", "of seeds: lite, std or long")
+	profileFlag = flag.String("profile", "lite", "size of the generated worlds: lite, std or long")
 	planFlag    = flag.String("plan", "", "run the plan in this file")
-	seedFlag    = flag.String("seed", "", "run one seed: a number, or any text")
-	seedsFlag   = flag.String("seeds", "", "run a range of seeds: A-B")
-	twinFlag    = flag.Bool("twin", false, "run every seed twice and compare")
-	logFlag     = flag.String("log", "", "with -seed or -plan: write all that happens to this file, one event a line")
+	seedFlag    = flag.String("seed", "", "run the world of this seed: a number, or any text")
+	seedsFlag   = flag.String("seeds", "", "run one world for each seed of a range, such as 1-100")
+	twinFlag    = flag.Bool("twin", false, "run every world twice, and fail if the two runs differ")
+	logFlag     = flag.String("log", "", "with -seed or -plan: write one line for each event to this file")
 	htmlFlag    = flag.String("html", "", "with -seed or -plan: write a page about the failure to this file")
-	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: stop behind this event and print the state of everybody")
-	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: make a failing plan small first")
-	saveFlag    = flag.Bool("save", false, "with -shrink: keep the small plan in testdata/regress")
-	fileFlag    = flag.String("history", "", "with -seed or TestLongHistory: write the recorded history to this file")
-	opsFlag     = flag.Int("operations", 5_000, "length of the history of TestLongHistory")
+	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: stop after this event, and print the state of each server and client")
+	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: reduce a failing world to what the failure needs")
+	saveFlag    = flag.Bool("save", false, "with -shrink: save the small plan in testdata/regress, where TestRegressions runs it")
+	fileFlag    = flag.String("history", "", "with -seed or TestLongHistory: write the clients' calls and answers to this file, for parley check")
+	opsFlag     = flag.Int("operations", 5_000, "how many operations TestLongHistory records")
 )
 
 // TestMain runs only the worlds that -seed, -seeds or -plan ask for, unless -run says otherwise. It lets garbage gather longer: a

@@ -12,7 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
-var signInWorlds = flag.Int("sign-in-worlds", 0, "how many worlds TestSignInUnderFaults runs; 0: a few")
+var signInWorlds = flag.Int("sign-in-worlds", 0, "how many worlds TestSignInUnderFaults runs (default: a few)")
 
 // Under all faults and with a failing provider, no way in is weaker than its account demands, and each proof works once.
 // Who is removed at the provider loses all devices.

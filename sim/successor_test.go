@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-var successorWorlds = flag.Uint64("successor-worlds", 7, "worlds of TestServersStopOnlyForASuccessor")
+var successorWorlds = flag.Uint64("successor-worlds", 7, "how many worlds TestServersStopOnlyForASuccessor runs")
 
 // Old servers stop for good when a successor has taken their place, and never for a drill.
 func TestServersStopOnlyForASuccessor(t *testing.T) {

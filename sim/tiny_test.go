@@ -9,7 +9,7 @@ import (
 	lin "parley/linearizability"
 )
 
-var tinyFlag = flag.String("tiny", "", "with -history: run the tiny world of this name")
+var tinyFlag = flag.String("tiny", "", "with -history: run the small example world with this name (tiny_test.go lists them)")
 
 // tinyWorlds are worlds whose histories are small enough for the judge's brute force: two people,
 // few commands, close together. Their histories are kept in linearizability/testdata/tiny.

@@ -22,18 +22,19 @@ type crashes struct {
 func newCrashes(io stdio) *cobra.Command {
 	c := &crashes{stdio: io}
 	cmd := &cobra.Command{
-		Use: "crashes --seed=SEED|--plan=FILE", Short: "Let replicas and clients die at every moment of a short world",
-		Long: "crashes runs a short world of the seed, or that of a plan, and then again for each moment at which\n" +
-			"a replica or its disk had just done something: one replica dies there, or all do, and the save in\n" +
-			"flight is found gone, whole, half written, or written and not synced. Then each client dies after\n" +
-			"each step of its own or of its outbox. It stops at the first crash that makes a check fail.",
+		Use: "crashes --seed=SEED|--plan=FILE", Short: "Crash servers and clients at every step of a short world",
+		Long: `crashes repeats a short world many times, each time with a crash at another step.
+
+After each step of a server or its disk, it crashes that server, or all servers. A write that was in
+progress is then lost, complete, half written, or written but not synced. It also crashes each client
+after each step of the client or its outbox. It stops at the first crash that makes a check fail.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
 	c.flags(f, string(sim.Lite))
 	_ = f.MarkHidden("profile")
-	f.StringVar(&c.seed, "seed", "", "a short world of this seed")
-	f.StringVar(&c.plan, "plan", "", "the world of the plan in `FILE`; - is standard input")
+	f.StringVar(&c.seed, "seed", "", "generate a short world from this seed: a number, or any text")
+	f.StringVar(&c.plan, "plan", "", planHelp)
 	f.DurationVar(&c.down, "down", 400*time.Millisecond, "how long a crashed process stays down")
 	f.StringVar(&c.save, "save", "", "write the plan that fails to `FILE`")
 	return cmd

@@ -14,10 +14,11 @@ import (
 func newExplore(io stdio) *cobra.Command {
 	s, rollbacks := explore.Scope{}, ""
 	cmd := &cobra.Command{
-		Use: "explore", Short: "Do everything that can happen in a small world",
-		Long: "explore takes the real consensus machine through all that can happen among a few nodes, in every\n" +
-			"order, within the bounds that the flags set. It prints the shortest path to a failure. Without flags it takes\n" +
-			"seconds; with each bound raised, or --streams=false, many times as long.\n\n" +
+		Use: "explore", Short: "Try every order of events among a few Raft nodes",
+		Long: "explore runs Parley's Raft code through every order of deliveries, timeouts and crashes among a few\n" +
+			"nodes. The flags limit how often each may happen in one run. If a rule is broken, it prints the\n" +
+			"shortest sequence of steps that breaks it.\n\n" +
+			"Without flags it takes seconds. Each higher limit, and --streams=false, multiplies that time.\n\n" +
 			"With --rollbacks it takes a real client and a real server through rollbacks and restores instead.\n" +
 			"--rollbacks=quick takes seconds; --rollbacks=all takes minutes, and some gigabytes of memory.",
 		RunE: func(cmd *cobra.Command, _ []string) (failed error) {
@@ -46,7 +47,7 @@ func newExplore(io stdio) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&s.Nodes, "nodes", 3, "how many")
+	f.IntVar(&s.Nodes, "nodes", 3, "number of Raft nodes")
 	for _, bound := range []struct {
 		n     *int
 		name  string
@@ -55,20 +56,20 @@ func newExplore(io stdio) *cobra.Command {
 	}{
 		{&s.Timeouts, "timeouts", 1, "number of election timeouts"},
 		{&s.Beats, "beats", 0, "number of heartbeat intervals"},
-		{&s.Crashes, "crashes", 1, "number of crashes, with the save in flight kept or lost"},
+		{&s.Crashes, "crashes", 1, "number of crashes, each of which keeps or loses the write in progress"},
 		{&s.Again, "again", 0, "number of messages delivered twice"},
-		{&s.Lost, "lost", 0, "number of lost messages (with --streams; without, any may never arrive)"},
-		{&s.Commands, "commands", 1, "so many proposals"},
-		{&s.Reads, "reads", 0, "so many reads"},
+		{&s.Lost, "lost", 0, "number of lost messages (with --streams=false, any message may be lost)"},
+		{&s.Commands, "commands", 1, "number of proposed commands"},
+		{&s.Reads, "reads", 0, "number of linearizable reads"},
 		{&s.Hints, "hints", 0, "number of times that a node hears that its leader is gone"},
 		{&s.Transfers, "transfers", 0, "number of leadership transfers"},
 		{&s.Learners, "learners", 0, "number of nodes that begin as learners"},
-		{&s.Depth, "depth", 0, "limit on steps; 0: no bound"},
-		{&s.States, "states", 0, "give up after this many states; 0: 20 million"},
+		{&s.Depth, "depth", 0, "most steps in one run (default: no limit)"},
+		{&s.States, "states", 0, "give up after this many states (default: 20 million)"},
 	} {
 		f.IntVar(bound.n, bound.name, bound.usual, bound.what)
 	}
-	f.Func("change", "a leader is asked to make these the `VOTERS`, such as n2,n3; may be repeated", func(list string) error {
+	f.Func("change", "ask a leader to change the voters to `VOTERS`, such as n2,n3; may be repeated", func(list string) error {
 		var voters []raft.ID
 		for name := range strings.SplitSeq(list, ",") {
 			id, err := raft.ParseID(name)
@@ -80,9 +81,9 @@ func newExplore(io stdio) *cobra.Command {
 		s.Changes = append(s.Changes, voters)
 		return nil
 	})
-	f.BoolVar(&s.Instant, "instant", false, "disks finish at once")
-	f.BoolVar(&s.Streams, "streams", true, "messages arrive in the order of their link")
-	f.StringVar(&rollbacks, "rollbacks", "", "explore rollbacks and restores in this `SCOPE`: quick, all, or a name that they print")
+	f.BoolVar(&s.Instant, "instant", false, "let writes to disk finish at once")
+	f.BoolVar(&s.Streams, "streams", true, "deliver the messages between two nodes in order, as TCP does")
+	f.StringVar(&rollbacks, "rollbacks", "", "explore rollbacks and restores in this `SCOPE`: quick, all, or one of the names that all prints")
 	return cmd
 }
 

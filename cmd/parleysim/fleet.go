@@ -38,22 +38,24 @@ func newFleet(io stdio) *cobra.Command {
 	c := &fleet{stdio: io}
 	cmd := &cobra.Command{
 		Use: "fleet --seeds=A-B", Short: "Run many worlds on all cores",
-		Long: `fleet runs the worlds of many seeds, and sums them up. Failures that look alike are told once, and the
-first of each is made small; with --out, its plan as it struck, the small one and a page about it are
-kept.
+		Long: `fleet runs one world for each seed, and prints a summary. It reports similar failures once, and shrinks
+the first of each kind. With --out it saves that world's plan, the shrunk plan, and a web page about it.
 
-A fleet fails if a world does, and also if it does not test what it should: if more than a tenth of
-its worlds answer less than a fifth of what clients try, or show the judge no answer; if more than a tenth of all operations are
-refused for reasons that the judge has no model of; if in 500 worlds or more Porcupine decides less than 95 % of the
-acknowledged sends, or of the pages; if in 10,000 worlds or more a common mark is never
-reached, a kind of fault never strikes, or a checker never looks. One world beside the
-seeds is a canary, in which a disk loses synced data: the fleet fails if no checker notices.
+A fleet fails if one of its worlds fails, or if 8 of 24 failovers in a row are slower than usual.
+It also fails if it has tested too little:
 
-Worlds end with timed failovers. The fleet fails if 8 of 24 in a row take longer than is usual.
+  from 50 worlds on      in more than a tenth of the worlds, less than a fifth of the clients' attempts
+                         are answered, or the judge (our linearizability checker) sees no answer; or more
+                         than a tenth of all operations are refused for reasons that the judge does not model
+  from 500 worlds on     Porcupine decides less than 95 % of the acknowledged sends, or of the pages read
+  from 10,000 worlds on  a kind of fault never happens, a checker never runs, or no world reaches one of
+                         the common marks (named situations, such as "invite refused")
 
-On a terminal it shows how far it is; elsewhere it writes a JSON object a line: "failure" for each new
-one, "progress" every half minute, "seed" for each world with --each, and "summary" at the end.
-Ctrl+C ends it early, with the summary of what ran.`,
+One extra world, the canary, tests the checkers: a disk loses synced data, and a checker must notice.
+
+On a terminal, fleet shows its progress. In a pipe it writes one JSON object on each line: "failure" for
+each new failure, "progress" every half minute, "seed" for each world with --each, and "summary" at the end.
+Ctrl+C stops it early, and prints the summary so far.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("json") {
 				c.json = !isTerminal(io.out)
@@ -63,15 +65,15 @@ Ctrl+C ends it early, with the summary of what ran.`,
 	}
 	f := cmd.Flags()
 	c.flags(f, mixed)
-	f.StringVar(&c.text, "seeds", "", "the worlds of these seeds: `A-B`, or a list such as 1-5,9")
-	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "worlds at a time")
-	f.StringVar(&c.out, "out", "", "keep the plans of failures in `DIR`")
-	f.BoolVar(&c.json, "json", false, "write JSON, a line each (default: unless on a terminal)")
-	f.BoolVar(&c.each, "each", false, "report each world")
+	f.StringVar(&c.text, "seeds", "", "the seeds to run: a range `A-B`, or a list such as 1-5,9")
+	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
+	f.StringVar(&c.out, "out", "", "save the plans and web pages of failures in `DIR`")
+	f.BoolVar(&c.json, "json", false, "write one JSON object on each line (default: on, unless the output is a terminal)")
+	f.BoolVar(&c.each, "each", false, "print a line for each world, also if it passes")
 	f.BoolVar(&c.first, "first", false, "stop after the first failure")
 	f.BoolVar(&c.large, "no-shrink", false, "do not shrink failures")
-	f.IntVar(&c.most, "most", 0, "try `N` plans at most to make one small (default: the simulator's own budget)")
-	f.BoolVar(&c.blind, "no-canary", false, "run without a canary")
+	f.IntVar(&c.most, "most", 0, mostHelp)
+	f.BoolVar(&c.blind, "no-canary", false, "skip the extra world that tests the checkers")
 	return cmd
 }
 

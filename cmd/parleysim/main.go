@@ -103,15 +103,29 @@ func report(err error, w io.Writer) int {
 func newRoot(io stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parleysim",
-		Short: "Run simulated worlds",
-		Long: "parleysim runs whole Parleys, servers and clients, in virtual time and from a seed, with faults\n" +
-			"injected and everything checked.\n\n" +
-			"  parleysim run --seed=4711         one world\n" +
-			"  parleysim fleet --seeds=1-10000   many, on all cores\n" +
-			"  parleysim replay --plan=FILE      look into one\n" +
-			"  parleysim mutants                 plant bugs, and count how many are found\n\n" +
-			"Exit codes: 0 nothing found; 1 something was; 64 wrong usage; 65 a file is no plan; 66 a file\n" +
-			"could not be read; 70 the checkers missed a planted fault; 130 interrupted.",
+		Short: "Test Parley in a simulator",
+		Long: `parleysim runs Parley's servers and clients on a simulated network, with simulated disks and clocks.
+It causes faults, such as crashes and lost packets, and checks that Parley keeps its guarantees.
+
+One run is called a world. Its plan lists the servers, the faults and what the clients do. A seed
+generates a plan, and the same seed always gives the same run. Checkers watch each step. If one finds
+a broken rule, the world fails and prints a card: a short report of what went wrong.
+
+  parleysim run --seed=4711         run one world
+  parleysim fleet --seeds=1-10000   run many worlds, on all cores
+  parleysim shrink --seed=4711      if it fails, find a small plan that fails in the same way
+  parleysim mutants                 plant bugs, and count how many are found
+
+Exit codes:
+    0  all checks passed
+    1  a check failed, or another error occurred
+   64  wrong usage
+   65  a file is not a valid plan or input log
+   66  a file could not be read
+   70  the checkers missed a deliberate loss of data, so their passes prove nothing
+  130  interrupted
+
+The manual is docs/internals/simulator.md.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

@@ -55,20 +55,19 @@ func newMutants(s stdio) *cobra.Command {
 	c := &mutantsCommand{stdio: s}
 	cmd := &cobra.Command{
 		Use: "mutants [ID…]", Short: "Plant bugs, and count how many seeds find them",
-		Long: `mutants puts the bugs of sim/mutants back, one at a time, each in a copy of the tree, and has the same
-seeds look for each. If few of them find a bug, it also tries the seed in sim/mutants/results.md.
-It prints the first seed that finds it, how many do, which checker failed, and whether unit tests see it,
-too. docs/internals/mutants.md has the method.
+		Long: `mutants measures how well the simulator finds bugs. A mutant is a patch in sim/mutants that plants one bug.
+Each is applied to a copy of the repository, and then the same seeds run. If few of them find the bug,
+the seed recorded in sim/mutants/results.md runs too. The output has the first seed that finds the bug,
+how many do, which checker failed, and whether unit tests find it. docs/internals/mutants.md has the method.
 
-A seed finds a bug if a checker fails, and the seed passes without the bug. Running out of events,
-a crash of the runtime or silence is no verdict. Mutants that break the simulator itself (class
-harness) must fail the test that their header names. So must a rare bug that no seed finds, if its
-header has a fallback.
+A seed finds a bug if a checker fails with the bug, and passes without it. A world that does not end,
+or ends in a runtime error, does not count. A bug in the simulator itself (class harness) must fail the
+test that the patch's header names. So must a rare bug that no seed finds, if the header names a fallback test.
 
-It must be run inside the repository, and needs git, tar and go. The exit code is 1 if a mutant lives
-that is not marked as a survivor.
+Run it inside the repository. It needs git, tar and go. The exit code is 1 if a bug is not found, unless
+its header marks it as a survivor: a bug that the simulator is known to miss.
 
-A bug of your own needs no header and no number: change the code, and
+A bug of your own needs no header and no number. Change the code, and then run:
 
   git diff > /tmp/bugs/late-ack.patch && git checkout .
   parleysim mutants --patches=/tmp/bugs --keep=/tmp/programs --first
@@ -78,22 +77,22 @@ A bug of your own needs no header and no number: change the code, and
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.patches, "patches", "", "plant the patches in `DIR` (default sim/mutants)")
-	f.StringVar(&c.keep, "keep", "", "leave the programs, each called after its bug, in the new directory `DIR`")
+	f.StringVar(&c.keep, "keep", "", "keep a parleysim program for each bug, named after it, in the new directory `DIR`")
 	f.IntVar(&c.from, "from", 0, "begin with seed `N`")
 	f.IntVar(&c.number, "seeds", 300, "try `N` seeds")
-	f.IntVar(&c.most, "most", 0, fmt.Sprintf("go on up to seed `N`-1 with a mutant that fewer than %d seeds find, until so many do", few))
+	f.IntVar(&c.most, "most", 0, fmt.Sprintf("try more seeds, up to `N`-1, until %d of them have found the bug", few))
 	f.StringVar(&c.profile, "profile", string(sim.Std), "size of worlds: lite, std, long, or mixed")
 	f.IntVar(&c.shards, "shards", 1, "divide the mutants into `N` shards, and try only one of them")
 	f.IntVar(&c.shard, "shard", 1, "with --shards: try shard number `K`")
-	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "mutants at a time")
-	f.BoolVar(&c.sentinels, "sentinels", false, "only a quick sample, each until it is found")
-	f.BoolVar(&c.survivors, "survivors", false, "also those that are marked as survivors; they never fail the run")
-	f.BoolVar(&c.first, "first", false, "go on to the next when one is found")
-	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md first. If it misses, run the bug's fallback, or other seeds if it has none. Implies --first")
-	f.BoolVar(&c.units, "units", true, "also ask the unit tests of the patched packages")
-	f.BoolVar(&c.small, "shrink", false, "also make the first world that finds one small")
-	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers are needed to find each, and write that into sim/mutants/results.md")
-	f.BoolVar(&c.table, "table", false, "write what was measured into sim/mutants/results.md, each row as soon as it is known; others stay. Implies --survivors")
+	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "how many bugs are tried at the same time")
+	f.BoolVar(&c.sentinels, "sentinels", false, "try only a small sample of the bugs, each until a seed finds it")
+	f.BoolVar(&c.survivors, "survivors", false, "also try the bugs that the simulator is known to miss; they never fail the run")
+	f.BoolVar(&c.first, "first", false, "go on to the next bug as soon as one seed finds this one")
+	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md first. If it misses, run the bug's fallback test, or other seeds if it has none. Implies --first")
+	f.BoolVar(&c.units, "units", true, "also run the unit tests of the patched packages")
+	f.BoolVar(&c.small, "shrink", false, "also shrink the first world that finds each bug")
+	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers each bug needs, and write that into sim/mutants/results.md")
+	f.BoolVar(&c.table, "table", false, "update each tried bug's row in sim/mutants/results.md. Implies --survivors")
 	f.DurationVar(&c.patience, "patience", 3*time.Minute, "time limit for one world")
 	return cmd
 }

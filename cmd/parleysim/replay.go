@@ -23,19 +23,20 @@ func newReplay(s stdio) *cobra.Command {
 	c := &replayCommand{stdio: s}
 	cmd := &cobra.Command{
 		Use: "replay --plan=FILE|--seed=SEED|--diary=FILE", Short: "Run a world up to an event, or repeat what a real server did",
-		Long: "replay runs a world up to an event, prints the state of each server and client, and writes all that\n" +
-			"happened before it to a file. Failures name the event at which they were found.\n\n" +
-			"With --diary it gives a replica all that a real server was told, which parleyd serve --diary has\n" +
-			"recorded, and stops at the first output that differs from the server's.",
+		Long: `replay --until=N stops a world after event N, and prints the state of each server and client.
+The last line of a card has the number of the event at which the world failed.
+
+With --diary it reads an input log that parleyd serve --diary has recorded. It gives those inputs
+to the server's code again, and stops at the first output that differs from the recorded one.`,
 		RunE: func(*cobra.Command, []string) error { return c.run() },
 	}
 	f := cmd.Flags()
 	c.flags(f, string(sim.Lite))
-	f.StringVar(&c.seed, "seed", "", "the world of this seed")
-	f.StringVar(&c.plan, "plan", "", "the world of the plan in `FILE`; - is standard input")
-	f.StringVar(&c.diary, "diary", "", "a server's input log, in `FILE`")
-	f.Uint64Var(&c.until, "until", 0, "stop after this many events or inputs `N` (default: the last one)")
-	f.StringVar(&c.log, "log", "", "write what happens to `FILE`, an event a line")
+	f.StringVar(&c.seed, "seed", "", seedHelp)
+	f.StringVar(&c.plan, "plan", "", planHelp)
+	f.StringVar(&c.diary, "diary", "", "replay a real server's input log from `FILE`")
+	f.Uint64Var(&c.until, "until", 0, "stop after `N` events or inputs (default: run to the end)")
+	f.StringVar(&c.log, "log", "", "write one line for each event to `FILE`")
 	return cmd
 }
 

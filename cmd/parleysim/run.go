@@ -22,17 +22,18 @@ func newRun(io stdio) *cobra.Command {
 	c := &runCommand{stdio: io}
 	cmd := &cobra.Command{
 		Use: "run --seed=SEED|--plan=FILE", Short: "Run one world",
-		Long: "run runs one world, and prints it in one line, or what was found in it.\n\n" +
-			"A seed is a number or any text, a commit id for example. A plan is a file that run --save or a\n" +
-			"fleet has written, or somebody by hand.",
+		Long: `run runs one world. It prints a summary if all checks pass, and otherwise a card that explains the failure.
+
+A seed is a number or any text, such as a commit id. A plan is a JSON file. You can get one from
+run --save, shrink or fleet --out, and edit it.`,
 		RunE: func(*cobra.Command, []string) error { return c.run() },
 	}
 	f := cmd.Flags()
 	c.flags(f, string(sim.Lite))
-	f.StringVar(&c.seed, "seed", "", "the world of this seed")
-	f.StringVar(&c.plan, "plan", "", "the world of the plan in `FILE`; - is standard input")
-	f.StringVar(&c.save, "save", "", "write the plan to `FILE`, with faults aimed at whom they hit")
-	f.BoolVar(&c.panics, "panics", false, "let a panic of a machine through, to see its stack")
+	f.StringVar(&c.seed, "seed", "", seedHelp)
+	f.StringVar(&c.plan, "plan", "", planHelp)
+	f.StringVar(&c.save, "save", "", "write the plan to `FILE`, naming the server or client that each fault hit")
+	f.BoolVar(&c.panics, "panics", false, "do not catch runtime errors, so that Go prints their stack trace")
 	return cmd
 }
 

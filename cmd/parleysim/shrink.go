@@ -30,25 +30,27 @@ type shrinkCommand struct {
 func newShrink(io stdio) *cobra.Command {
 	c := &shrinkCommand{stdio: io}
 	cmd := &cobra.Command{
-		Use: "shrink --plan=FILE|--seed=SEED", Short: "Make a failing world small",
-		Long: "shrink looks for the smallest plan that fails in the same way, and tells it. Ctrl+C ends the\n" +
-			"search with the smallest so far. It exits with 1, as run would, because the world still fails.",
+		Use: "shrink --plan=FILE|--seed=SEED", Short: "Reduce a failing world to what the failure needs",
+		Long: `shrink removes faults, operations, clients and servers from a failing world, as long as it still fails
+in the same way. It saves the smallest plan that it finds, and prints that plan's card.
+
+Ctrl+C stops the search, and keeps the smallest plan so far. The exit code is 1, because the world still fails.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context(), true) },
 	}
 	c.common(cmd)
 	f := cmd.Flags()
 	f.StringVar(&c.out, "out", "", "write the small plan to `FILE` (default, without --json: a temporary file)")
-	f.StringVar(&c.html, "html", "", "write a page about it to `FILE`")
+	f.StringVar(&c.html, "html", "", "write a web page with the small world's timeline to `FILE`")
 	f.BoolVar(&c.json, "json", false, "print the size of the small plan as JSON")
-	f.IntVar(&c.most, "most", 0, "try `N` plans at most (default: the simulator's own budget)")
-	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "worlds at a time")
+	f.IntVar(&c.most, "most", 0, mostHelp)
+	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
 	return cmd
 }
 
 func newReport(io stdio) *cobra.Command {
 	c := &shrinkCommand{stdio: io}
 	cmd := &cobra.Command{
-		Use: "report --plan=FILE|--seed=SEED", Short: "Draw a world",
+		Use: "report --plan=FILE|--seed=SEED", Short: "Write what happened in a world as a web page or a log",
 		Long: "report writes what happened in a world, failing or not, as a page that needs no network and no\n" +
 			"other file, or as a log with a line for each event and a column for each node.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -70,8 +72,8 @@ func (c *shrinkCommand) common(cmd *cobra.Command) {
 	c.flags(f, string(sim.Lite))
 	_ = f.MarkHidden("twin")       // two runs say nothing here
 	_ = f.MarkHidden("no-checker") // what is left out cannot be what is told
-	f.StringVar(&c.seed, "seed", "", "the world of this seed")
-	f.StringVar(&c.plan, "plan", "", "the world of the plan in `FILE`; - is standard input")
+	f.StringVar(&c.seed, "seed", "", seedHelp)
+	f.StringVar(&c.plan, "plan", "", planHelp)
 }
 
 func (c *shrinkCommand) run(ctx context.Context, small bool) error {

@@ -27,13 +27,21 @@ type conditions struct {
 // mixed is the profile of sweeps: one seed in four is a std world, by its number, the others are lite.
 const mixed = "mixed"
 
+// The help of flags that several commands have.
+const (
+	seedHelp = "generate the world from this seed: a number, or any text"
+	planHelp = "read the world's plan from `FILE`; - is standard input"
+	jobsHelp = "how many worlds run at the same time"
+	mostHelp = "try at most `N` plans when shrinking (default: about a minute of processor time)"
+)
+
 func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 	f.StringVar(&c.profile, "profile", profile, "size of worlds: lite, std, long, or mixed (every fourth seed std, the others lite)")
-	f.StringSliceVar(&c.noFaults, "no-fault", nil, "leave out faults of this `KIND`; also loss, dup, slow, late")
-	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker of this `NAME`")
-	f.StringVar(&c.only, "only-checker", "", "turn off all checkers but the one of this `NAME`")
-	f.BoolVar(&c.twin, "twin", false, "run every world twice; the traces must be equal")
-	f.StringVar(&c.codec, "codec", "copy", "how messages between servers cross a link: copy, or wire, which encodes and decodes them (with --twin: of the first run)")
+	f.StringSliceVar(&c.noFaults, "no-fault", nil, "leave out faults of this `KIND`, such as crash; loss, dup, slow and late are those of single packets")
+	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, such as liveness")
+	f.StringVar(&c.only, "only-checker", "", "turn off all checkers except the one called `NAME`")
+	f.BoolVar(&c.twin, "twin", false, "run every world twice, and fail if the two runs differ")
+	f.StringVar(&c.codec, "codec", "copy", "how servers pass messages: copy, or wire to encode them as in production (with --twin, only in the first run)")
 }
 
 // check refuses what no world could be run under.

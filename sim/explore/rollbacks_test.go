@@ -9,7 +9,7 @@ import (
 	"parley/internal/tier"
 )
 
-var rollbacksFlag = flag.String("rollbacks", tier.Size("quick", "all"), "the scope of TestRollbacks, quick or all")
+var rollbacksFlag = flag.String("rollbacks", tier.Size("quick", "all"), "how much TestRollbacks explores: quick or all")
 
 // Client and cluster keep their rules in every state that the scopes of rollbacks and restores allow.
 func TestRollbacks(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"parley/internal/tier"
 )
 
-var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000), "how many worlds; each 64 have all combinations of faults")
+var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000), "how many worlds to run; 64 in a row cover all combinations of faults")
 
 func source() string { return string(must(os.ReadFile("../../realnet/web/page/net/outbox.js"))) }
 

@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-var scenarios = flag.Uint64("scenarios", 150, "how many TestScenarios plays")
+var scenarios = flag.Uint64("scenarios", 150, "how many scenarios TestScenarios runs")
 
 // Devices and servers keep their rules through restores and rollbacks, and the scenarios reach every situation that they mark.
 func TestScenarios(t *testing.T) {
