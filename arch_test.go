@@ -57,6 +57,7 @@ var rooms = []room{
 	{name: "internal/oidctest"},
 	{name: "internal/geotagtest"},
 	{name: "internal/slackid"},
+	{name: "internal/pagerules", std: coreStd},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
 	{name: "internal/proctest", ours: "internal/tier"},
@@ -101,7 +102,7 @@ var rooms = []room{
 		tests: "sim/internal/chatmodel sim/internal/crowd sim/internal/describe realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
-	{name: "sim/weboutbox", tests: "core/session " + goja},
+	{name: "sim/weboutbox", tests: "core/session internal/pagerules " + goja},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
 	{name: "linearizability/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
@@ -264,7 +265,7 @@ var rooms = []room{
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "internal/oidctest internal/openid cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
+	{name: "cmd/parleybench", ours: "internal/pagerules internal/oidctest internal/openid cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
 	{name: "cmd/parleystorm", ours: machines + " linearizability/crosscheck linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},
@@ -287,6 +288,7 @@ func below(dir, names string) string { return dir + strings.Join(strings.Fields(
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
 	return name == "sim" || name == "sim/plan" || strings.HasPrefix(name, "sim/internal/") || name == "sim/explore" ||
+		name == "internal/pagerules" ||
 		name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 

@@ -1,0 +1,172 @@
+package pagerules
+
+import (
+	"slices"
+	"time"
+)
+
+// The model of failover.js, which gives the reasons for these rules.
+
+const (
+	probeBusy    = 400 * time.Millisecond
+	probeVisible = 2 * time.Second
+	probeHidden  = 30 * time.Second
+	basePatience = 1200 * time.Millisecond
+	openingTrips = 4
+	maxTrip      = 2 * time.Second
+	maxStrikes   = 4
+)
+
+type phase uint8
+
+const (
+	opening phase = iota
+	well
+	probed
+	suspected
+)
+
+// watch notices that a socket is silent.
+type watch struct {
+	phase   phase
+	since   time.Duration // when the phase began
+	heard   time.Duration // when the last frame came
+	asked   time.Duration // when the last probe left
+	trip    time.Duration
+	strikes int // sockets in a row that were left while silent
+}
+
+func newWatch(now, trip time.Duration, last watch) watch {
+	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes}
+	if last.phase == suspected {
+		w.strikes = min(w.strikes+1, maxStrikes)
+	}
+	return w
+}
+
+func (w *watch) enter(next phase, now time.Duration) { w.phase, w.since = next, now }
+
+func (w *watch) opened(now time.Duration) {
+	w.heard = now
+	w.enter(well, now)
+}
+
+func (w *watch) hear(now time.Duration) {
+	w.heard = now
+	if w.phase == suspected {
+		w.enter(probed, now)
+	}
+}
+
+func (w *watch) probe(now time.Duration) {
+	w.asked = now
+	w.enter(probed, now)
+}
+
+func (w *watch) probeAnswered(now time.Duration, busy bool) {
+	w.trip = (w.trip + min(now-w.asked, maxTrip)) / 2
+	if !busy {
+		w.strikes = 0
+	}
+	w.enter(well, now)
+}
+
+func (w *watch) patience(trips time.Duration) time.Duration {
+	return (basePatience + trips*w.trip) << w.strikes
+}
+
+func (w *watch) due(busySince time.Duration, visible bool) time.Duration {
+	switch w.phase {
+	case opening:
+		return w.since + w.patience(openingTrips)
+	case probed:
+		return max(w.since, w.heard) + w.patience(1)
+	case suspected:
+		return w.since + w.patience(2)
+	}
+	every := probeHidden
+	if visible {
+		every = probeVisible
+	}
+	return min(w.since+every, max(busySince, w.heard)+probeBusy)
+}
+
+const (
+	headStart    = 300 * time.Millisecond
+	refusedPause = 250 * time.Millisecond
+	silentPause  = 1500 * time.Millisecond
+	settleAfter  = 5 * time.Second
+	giveUpAfter  = 10 * time.Second
+)
+
+// search asks the servers, and takes the first one that is ready.
+type search struct {
+	began time.Duration
+	best  found
+	all   []candidate // by server
+}
+
+type found struct {
+	server  int
+	verdict Verdict
+	trip    time.Duration
+}
+
+type candidate struct {
+	due      time.Duration
+	tries    int // since its last answer
+	answered bool
+}
+
+func newSearch(servers, current int, leaving bool, now time.Duration) *search {
+	s := &search{began: now, all: make([]candidate, servers)}
+	for i := range s.all {
+		s.all[i].due = now
+		if servers > 1 && (i == current) == leaving {
+			s.all[i].due += headStart
+		}
+	}
+	return s
+}
+
+func (s *search) toAsk(now time.Duration) (servers []int) {
+	for i := range s.all {
+		if c := &s.all[i]; c.due <= now {
+			c.due = now + silentPause<<c.tries
+			c.tries++
+			servers = append(servers, i)
+		}
+	}
+	return servers
+}
+
+func (s *search) answered(a Answered, now time.Duration) {
+	s.all[a.Request.Server] = candidate{due: now + refusedPause, answered: true}
+	waiting := slices.ContainsFunc(s.all, func(c candidate) bool { return c.tries > 0 })
+	for i, c := range s.all {
+		if !waiting && !c.answered {
+			s.all[i].due = now
+		}
+	}
+	if a.Verdict > s.best.verdict {
+		s.best = found{a.Request.Server, a.Verdict, now - a.Request.asked}
+	}
+}
+
+func (s *search) end() time.Duration {
+	switch {
+	case s.best.verdict == Ready, !slices.ContainsFunc(s.all, func(c candidate) bool { return !c.answered }):
+		return s.began
+	case s.best.verdict == NotReady:
+		return s.began + settleAfter
+	}
+	return s.began + giveUpAfter
+}
+
+func (s *search) due() time.Duration {
+	at := s.end()
+	for _, c := range s.all {
+		at = min(at, c.due)
+	}
+	return at
+}

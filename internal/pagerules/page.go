@@ -1,0 +1,238 @@
+// Package pagerules is a model of how the page in a browser keeps a socket: when it probes its server, when it searches
+// for another one, and when it connects again. Benchmarks and simulated worlds run thousands of such pages.
+//
+// The real rules are in realnet/web/page/net, and functions here have the names that they have there.
+// TestModelFollowsThePage in sim/weboutbox runs both side by side. The model's page stays signed in, knows all servers,
+// and has a good cookie for each. Like package core, it does no I/O and reads no clock.
+package pagerules
+
+import "time"
+
+const (
+	answerWithin  = 20 * time.Second // for any call
+	visibleReturn = 100 * time.Millisecond
+	hiddenReturn  = 4 * time.Second
+)
+
+// Config is fixed for the life of a Page. Servers are named by their place, from 0.
+type Config struct {
+	Servers int
+	Home    int // the server that the page was loaded from
+	Visible bool
+	Seed    uint64
+}
+
+// Page is the state machine of one open page: connection.js.
+type Page struct {
+	cfg Config
+	now time.Duration
+
+	server    int           // of the socket, or of the next one
+	trip      time.Duration // how long the last search's answer took
+	hasSocket bool
+	online    bool // the socket has a feed
+	busySince time.Duration
+	watch     watch   // of the socket, or of the last one
+	search    *search // nil: none is under way
+	searches  int     // ever begun
+
+	leaving   bool // the last server was silent or of no use, so a search asks the others first
+	failures  int  // since the last feed
+	retryAt   time.Duration
+	toStandby bool // at retryAt the page connects without a search
+}
+
+// New makes a page that waits for Connect.
+func New(cfg Config) *Page {
+	return &Page{cfg: cfg, server: cfg.Home, busySince: Never, retryAt: Never}
+}
+
+// Server is the one that the page has chosen last.
+func (p *Page) Server() int { return p.server }
+
+// Online says whether the page has a feed, as far as it knows.
+func (p *Page) Online() bool { return p.online }
+
+// Step takes one input. It never blocks and never fails.
+func (p *Page) Step(now time.Duration, in Input, out *Output) {
+	p.now = now
+	*out = Output{Ask: out.Ask[:0]}
+	switch in := in.(type) {
+	case Connect:
+		p.connect(out)
+	case Tick:
+		p.tick(out)
+	case Opened:
+		p.watch.opened(now)
+		p.endSearch(out)
+	case Closed:
+		p.closed(out)
+	case Frame:
+		p.receive(in, out)
+	case Busy:
+		p.busySince = in.Since
+	case Answered:
+		if p.search != nil && in.Request.search == p.searches {
+			p.search.answered(in, now)
+			p.runSearch(out)
+		}
+	}
+}
+
+// Deadline is when a Tick is next worth a step, or Never.
+func (p *Page) Deadline() time.Duration {
+	at := p.retryAt
+	if p.hasSocket {
+		at = min(p.watch.due(p.busySince, p.cfg.Visible), p.busySince+answerWithin)
+	}
+	if p.search != nil {
+		at = min(at, p.search.due())
+	}
+	return at
+}
+
+func (p *Page) tick(out *Output) {
+	switch {
+	case p.search != nil && p.now >= p.search.due():
+		p.runSearch(out)
+	case p.now < p.Deadline():
+	case !p.hasSocket:
+		p.retry(out)
+	case p.now >= p.busySince+answerWithin:
+		p.abandon(out)
+	default:
+		p.checkSocket(out)
+	}
+}
+
+func (p *Page) connect(out *Output) {
+	p.watch = newWatch(p.now, p.trip, p.watch)
+	p.hasSocket, p.leaving = true, true
+	out.Dial = true
+}
+
+func (p *Page) checkSocket(out *Output) {
+	switch p.watch.phase {
+	case well:
+		p.watch.probe(p.now)
+		out.Probe = true
+	case suspected:
+		p.abandon(out)
+	default:
+		p.watch.enter(suspected, p.now)
+		p.reconnect(out)
+	}
+}
+
+func (p *Page) receive(f Frame, out *Output) {
+	p.watch.hear(p.now)
+	p.endSearch(out)
+	if f.Attached {
+		p.failures, p.leaving, p.online = 0, false, true
+	}
+	if f.Probe != NoAnswer {
+		p.watch.probeAnswered(p.now, p.busySince != Never)
+	}
+	if f.Probe == NotReady {
+		p.abandon(out)
+	}
+	if f.Ended {
+		p.drop(out)
+	}
+}
+
+func (p *Page) closed(out *Output) {
+	worked := p.online
+	p.drop(out)
+	if !worked {
+		return
+	}
+	spread := hiddenReturn
+	if p.cfg.Visible {
+		spread = visibleReturn
+	}
+	p.retryAt, p.toStandby = p.now+50*time.Millisecond+p.partOf(spread), true
+}
+
+func (p *Page) drop(out *Output) {
+	out.Close = out.Close || p.hasSocket
+	p.hasSocket, p.online, p.busySince = false, false, Never
+	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second)
+	p.failures++
+	p.retryAt, p.toStandby = p.now+pause/2+p.partOf(pause), false
+}
+
+// abandon is drop for a server that would probably fail again.
+func (p *Page) abandon(out *Output) {
+	p.leaving = true
+	p.drop(out)
+}
+
+func (p *Page) retry(out *Output) {
+	p.retryAt = Never
+	if !p.toStandby || p.search != nil || p.cfg.Servers == 1 {
+		p.reconnect(out)
+		return
+	}
+	other := Chance(p.cfg.Seed, p.now) * (p.cfg.Servers - 1) / Chances
+	if other >= p.server {
+		other++
+	}
+	p.server = other
+	p.connect(out)
+}
+
+// reconnect begins a search. A suspected socket stays open meanwhile.
+func (p *Page) reconnect(out *Output) {
+	if p.search == nil {
+		p.searches++
+		p.search = newSearch(p.cfg.Servers, p.server, p.leaving || p.hasSocket, p.now)
+		p.runSearch(out)
+	}
+}
+
+func (p *Page) runSearch(out *Output) {
+	if p.now < p.search.end() {
+		for _, server := range p.search.toAsk(p.now) {
+			out.Ask = append(out.Ask, Request{Server: server, search: p.searches, asked: p.now})
+		}
+		return
+	}
+	best := p.search.best
+	p.endSearch(out)
+	if best.verdict == NoAnswer {
+		if !p.hasSocket {
+			p.drop(out)
+		}
+		return
+	}
+	p.server, p.trip = best.server, best.trip
+	if p.hasSocket || best.verdict == NotReady {
+		p.drop(out)
+	}
+	if best.verdict == Ready {
+		p.connect(out)
+	}
+}
+
+func (p *Page) endSearch(out *Output) {
+	out.EndSearch = out.EndSearch || p.search != nil
+	p.search = nil
+}
+
+// partOf gives a random duration below d.
+func (p *Page) partOf(d time.Duration) time.Duration {
+	return d * time.Duration(Chance(p.cfg.Seed, p.now)) / Chances
+}
+
+// Chances is the number of values that Chance has.
+const Chances = 1 << 16
+
+// Chance is the page's Math.random, times Chances. It depends on the time and not on earlier draws, so a test can give
+// the real page the same values. The mixing is that of SplitMix64.
+func Chance(seed uint64, now time.Duration) int {
+	x := (seed+1)*0x9e3779b97f4a7c15 + uint64(now)
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return int((x ^ x>>31) % Chances)
+}
