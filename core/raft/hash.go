@@ -91,6 +91,9 @@ func (m *Machine) Hash() uint64 {
 		h.add(uint64(m.preference.last))
 		h.times(m.preference.until, m.preference.again)
 	}
+	if m.noSpare {
+		h.text("no spare")
+	}
 	m.leading.hash(&h)
 	return uint64(h)
 }

@@ -34,6 +34,7 @@ type Machine struct {
 	heirs uint16
 
 	preference preference
+	noSpare    bool // see NoSpare
 
 	silence   pace // of the leader, or of a quorum of those who follow
 	commits   pace // of what this server saved as a leader
@@ -211,6 +212,8 @@ func (m *Machine) take(in Input, out *Output) {
 		m.snapshotFailed(in.Peer)
 	case Room:
 		m.roomChanged(in.Full)
+	case NoSpare:
+		m.noSpare = in.On
 	case Punctuate:
 		if m.role == Leader && m.leading.transfer.to == 0 && !m.full {
 			m.put(Noop, nil)

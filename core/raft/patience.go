@@ -82,6 +82,14 @@ func (m *Machine) hungAt() time.Duration {
 	return m.disk.since + m.diskPatience()
 }
 
+// quorumPatience is how long a leader goes on without hearing a quorum.
+func (m *Machine) quorumPatience() time.Duration {
+	if m.noSpare {
+		return mostPatience * m.cfg.Base
+	}
+	return m.patience(&m.silence)
+}
+
 // patience is how long to wait now.
 func (m *Machine) patience(p *pace) time.Duration {
 	return min(max(m.cfg.Base, 3*m.lately(p)), mostPatience*m.cfg.Base)

@@ -118,7 +118,7 @@ func (m *Machine) propose(data [][]byte) Placed {
 
 // tickLeader does what a leader does by the clock.
 func (m *Machine) tickLeader(out *Output) {
-	if m.now >= m.quorumHeard()+m.patience(&m.silence) {
+	if m.now >= m.quorumHeard()+m.quorumPatience() {
 		m.follow(m.hard.Term, 0, out) // check-quorum (Raft dissertation §6.2)
 		return
 	}
@@ -345,7 +345,7 @@ func (m *Machine) leaderDeadline() time.Duration {
 	if len(l.peers) == 0 {
 		return never
 	}
-	at := min(m.quorumHeard()+m.patience(&m.silence), m.transferDeadline(), m.roundDeadline())
+	at := min(m.quorumHeard()+m.quorumPatience(), m.transferDeadline(), m.roundDeadline())
 	for i := range l.peers {
 		p := &l.peers[i]
 		at = min(at, p.sent+m.cfg.Heartbeat)

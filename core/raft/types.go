@@ -107,6 +107,10 @@ type (
 	// Saved says that the Save with this Seq, and all before it, will survive a power cut.
 	Saved struct{ Seq uint64 }
 
+	// NoSpare hints that the others cannot elect a leader without this server. Stepping down would then help nobody,
+	// so a leader waits longer for its quorum. No safety rests on it.
+	NoSpare struct{ On bool }
+
 	// PeerDown hints that a peer's process is gone (connection reset or refused, never a timeout).
 	PeerDown struct{ Peer ID }
 
@@ -158,6 +162,7 @@ type (
 func (Tick) isInput()             {}
 func (Received) isInput()         {}
 func (Saved) isInput()            {}
+func (NoSpare) isInput()          {}
 func (PeerDown) isInput()         {}
 func (Propose) isInput()          {}
 func (Read) isInput()             {}

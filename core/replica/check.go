@@ -59,6 +59,7 @@ func (m *Machine) Clone() *Machine {
 	c.overlay, c.door, c.feeds = m.overlay.clone(), m.door.clone(), m.feeds.clone()
 	c.heard, c.courier = m.heard.clone(), m.courier.clone()
 	c.fetches.out, c.turns = slices.Clone(m.fetches.out), m.turns.clone()
+	c.losses.heard = slices.Clone(m.losses.heard)
 	c.shares.full = maps.Clone(m.shares.full)
 	c.reads.pending = slices.Clone(m.reads.pending)
 	c.operations, c.operatorEntries = slices.Clone(m.operations), slices.Clone(m.operatorEntries)
@@ -104,6 +105,10 @@ func (m *Machine) Hash() uint64 {
 	for _, o := range m.operations {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
 	}
+	if m.Draining() {
+		fmt.Fprint(f, m.draining)
+	}
+	fmt.Fprint(f, m.losses.summary())
 	fmt.Fprint(f, m.relays.summary(m), m.files.summary(), m.notifier.summary(), m.erasure.summary(m), m.refresher.summary())
 	return f.Sum64()
 }

@@ -60,6 +60,11 @@ type Config struct {
 	CheckResetLinks bool
 
 	CompareRenewals bool // see refresh_inquiry.go. Without it, as in input logs before format 7, each invalid_grant is final
+
+	// Input logs before format 7 are replayed without these three.
+	TrackLost   bool          // the replica notes which members are lost, and is more patient without a spare: see lost.go
+	ShortDelay  time.Duration // without a spare, effects wait only so long; 0: as long as with one
+	CountQueued bool          // only room events that are still in a reader's queue hurry its acknowledgement
 }
 
 func (c Config) withDefaults() Config {

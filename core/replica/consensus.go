@@ -54,6 +54,9 @@ func (m *Machine) roleChanged(now time.Duration, role raft.Role, out *Output) {
 	if role.Leader != 0 && (was.Leader != role.Leader || was.Term != role.Term) {
 		out.Notes = append(out.Notes, Note{Kind: LeaderElected, Peer: role.Leader, Term: role.Term})
 	}
+	if was.Kind != raft.Leader && role.Kind == raft.Leader {
+		m.losses.elected()
+	}
 	if was.Kind == raft.Leader && role.Kind != raft.Leader {
 		m.deposed()
 	}
@@ -90,9 +93,11 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 	case p.Raft != nil:
 		m.stepRaft(now, raft.Received{Message: p.Raft}, out)
 		m.noteContact(now, p.Raft)
+		m.noteAlive(p.From)
 	case p.Presence != nil:
 		m.hearItems(p.Presence.Items, p.Presence.Now)
 		m.demand(p.Presence.Level)
+		m.lostTold(p.From, p.Presence.Lost)
 	case p.Typist != nil:
 		m.pushTypist(p.Typist, out)
 	case p.Files != nil:

@@ -70,7 +70,8 @@
 //
 //   - members.go, change.go: changes of members.
 //   - levels.go: feature levels.
-//   - resign.go: handing over before a stop.
+//   - drain.go, resign.go: moving readers away and handing over, before a stop.
+//   - lost.go, admission.go: which members are lost, and how fast their clients come to the others.
 //
 // # Parts that own their state
 //

@@ -29,6 +29,9 @@ func (m *Machine) Deadline() time.Duration {
 //
 // The list is a function and not a slice, so that the compiler can inline its rows: see BenchmarkIdleStep.
 func (w *dutyWalk) duties() {
+	w.duty((*Machine).tellLost, noDeadline) // before retryAttaches and save, which ask whether there is a spare
+	w.duty((*Machine).moveReaders, (*Machine).drainDeadline)
+
 	// These three admit the commands, queries and feeds that propose and takeTurns then serve in the same Step.
 	w.duty((*Machine).retryReads, (*Machine).readDeadline)
 	w.duty((*Machine).retryCalls, func(m *Machine) time.Duration { return m.door.deadline() })

@@ -77,7 +77,7 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 		return true
 	case m.declineLost(in, false, out):
 		return true
-	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.ahead(in.Anchor, in.Pos) || m.resigning || m.unfit() || m.raft.Starved():
+	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.ahead(in.Anchor, in.Pos) || m.takesNoFeeds() || m.raft.Starved():
 		return false
 	}
 	if m.sessions.Authenticate(in.Device, in.Token) != session.Known {
@@ -131,7 +131,7 @@ func (m *Machine) subscribe(now time.Duration, in Attach, a chat.Attachment, aft
 // retryAttaches answers those who wait, or sends them elsewhere.
 func (m *Machine) retryAttaches(now time.Duration, out *Output) {
 	f := &m.feeds
-	if len(f.subs) > 0 && (m.role.Leader == 0 && now >= f.leaderlessSince+m.cfg.Raft.Base || m.raft.Starved()) {
+	if len(f.subs) > 0 && (m.role.Leader == 0 && now >= m.feedsEndAt() || m.raft.Starved()) {
 		f.closeAll(m, Resume, out)
 	}
 	if len(f.waiting) == 0 {
@@ -142,7 +142,7 @@ func (m *Machine) retryAttaches(now time.Duration, out *Output) {
 	for _, w := range waiting {
 		switch {
 		case m.tryAttach(now, w.in, out):
-		case now >= w.until || m.resigning || m.unfit():
+		case now >= w.until || m.takesNoFeeds():
 			m.decline(w.in, Resume, out)
 		default:
 			f.waiting = append(f.waiting, w)
@@ -156,7 +156,7 @@ func (f *feeds) deadline(m *Machine) time.Duration {
 		d = f.waiting[0].until
 	}
 	if m.role.Leader == 0 && len(f.subs) > 0 {
-		d = min(d, f.leaderlessSince+m.cfg.Raft.Base)
+		d = min(d, m.feedsEndAt())
 	}
 	return d
 }
@@ -232,6 +232,7 @@ func (m *Machine) ack(now time.Duration, in Ack, out *Output) {
 		}
 		m.stepHub(feed.Acked{Sub: sub, N: in.N}, nil, out)
 		s.waits = s.waits || in.Now
+		m.forgetDecided(s)
 		if s.roomEvents >= chat.RoomQueue/2 { // else a busy room would defer what this reader could take
 			s.waits, s.roomEvents = true, 0
 		}
@@ -243,6 +244,17 @@ func (m *Machine) ack(now time.Duration, in Ack, out *Output) {
 			}
 		}
 		return
+	}
+}
+
+// forgetDecided stops counting the room events that have left the queue. The reports of each second see to that unless
+// a room is very busy, and a hurried acknowledgement costs a commit of its own.
+func (m *Machine) forgetDecided(s *subscription) {
+	if !m.cfg.CountQueued || s.roomEvents == 0 {
+		return
+	}
+	if a, code := m.chat.Attach(s.device); code == chat.OK {
+		s.roomEvents = min(s.roomEvents, int(a.Length-a.Cursor))
 	}
 }
 

@@ -139,6 +139,9 @@ type (
 	// Resign asks the replica to stop gracefully: hand over, answer what is owed. Output.Idle says
 	// when nothing is.
 	Resign struct{}
+
+	// Drain is Resign for a replica that may have many readers: it first moves them away, within DrainWithin.
+	Drain struct{}
 )
 
 func (Tick) isInput()     {}
@@ -158,6 +161,7 @@ func (Detach) isInput()   {}
 func (Hangup) isInput()   {}
 func (Disk) isInput()     {}
 func (Resign) isInput()   {}
+func (Drain) isInput()    {}
 func (Knows) isInput()    {}
 func (Taken) isInput()    {}
 func (Scrubbed) isInput() {} // answers a Scrub
@@ -362,6 +366,7 @@ type Closing struct {
 	Pos  Pos
 
 	WentBack bool // OtherHistory: the cluster lacks the anchor
+	Moved    bool // Resume: the server is about to stop, and it is this reader's turn to go to another
 }
 
 // Why says why a feed ended.
@@ -405,6 +410,8 @@ type Presence struct {
 	Items []chat.HeardItem
 	Level uint8 // 0: none is
 	Now   bool  // readers wait until the items are decided
+
+	Lost []raft.ID // in the other direction, from the leader: see lost.go. Immutable
 }
 
 // Refill asks for a snapshot at At or later: the rows here are of no use, or the log is. Done: one at At is

@@ -64,6 +64,8 @@ type Machine struct {
 	relays    relays
 	refresher refresher
 
+	losses     losses
+	draining   draining
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again
 	fatal      string
@@ -176,6 +178,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.peer(now, in.Message, out)
 	case PeerDown:
 		m.stepRaft(now, raft.PeerDown{Peer: in.Peer}, out)
+		m.markLost(in.Peer)
 	case Stored:
 		m.stored(now, in.Saved, out)
 	case Fetched:
@@ -215,6 +218,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.disk(now, in, out)
 	case Resign:
 		m.resign(now, out)
+	case Drain:
+		m.drain(now, out)
 	case Scrubbed:
 		m.scrubbed(now, in, out)
 	case FilesFound, FileDamaged, FilesDisk:

@@ -170,7 +170,7 @@ func (m *Machine) stepMending(now time.Duration, in Input, out *Output) {
 		}
 	case Attach:
 		m.decline(in, Resume, out)
-	case Resign:
+	case Resign, Drain:
 		m.resigning = true
 	}
 	m.askMissing(now, out)

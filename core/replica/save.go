@@ -120,6 +120,9 @@ func (m *Machine) seal(now time.Duration) {
 	effects := m.sessions.Flush(m.chat.Flush(s.cold))
 	voters := m.raft.Members().Voters
 	place := max(0, slices.Index(voters, m.cfg.Raft.ID)) // nobody waits for a learner
+	if m.smallBatches() {
+		place = 0
+	}
 	s.sealed = append(s.sealed, batch{
 		applied: m.applied, effects: effects, bytes: s.bytes,
 		turn:  now + m.cfg.EffectDelay*time.Duration(place)/time.Duration(len(voters)),
@@ -130,8 +133,15 @@ func (m *Machine) seal(now time.Duration) {
 	s.cold, s.dirty, s.bytes, s.usual = nil, false, 0, len(effects)
 }
 
+// smallBatches says that no majority goes on while this replica writes rows. Then taking turns would only hold up
+// commits once for each replica, and a batch must be short instead.
+func (m *Machine) smallBatches() bool { return m.losses.noSpare && m.cfg.ShortDelay != 0 }
+
 // sealAt is when the open batch has waited long enough for company.
 func (m *Machine) sealAt() time.Duration {
+	if m.smallBatches() {
+		return m.store.since + m.cfg.ShortDelay
+	}
 	if m.store.busy {
 		return m.store.since + m.cfg.EffectDelay + m.cfg.BusyDelay
 	}

@@ -10,7 +10,7 @@ import (
 
 // A stale read needs no majority, so people can read during an outage. But a replica that is cut off never hears that an account
 // was suspended, or that the replica itself was replaced. So it answers stale reads only for Config.StaleFor after its last contact
-// with a majority. Other reads need a read index, and feeds end one election timeout after the leader is lost.
+// with a majority. Other reads need a read index, and feeds end soon after the leader is lost: see feedsEndAt.
 
 // noteContact counts a message that raft has just taken. Knowing a leader is not enough: a process that was paused still does.
 // A leader without a majority steps down within an election timeout, so one answer counts for the majority.

@@ -44,7 +44,7 @@ func (m *Machine) Status() Status {
 	}
 	return Status{
 		Raft: m.raft.Status(), Applied: m.applied, Durable: m.store.durable, Digest: m.store.digest,
-		Feeds: m.feeds.hub.Len(), Accounts: m.chat.Len(), Resigning: m.resigning,
+		Feeds: m.feeds.hub.Len(), Accounts: m.chat.Len(), Resigning: m.resigning || m.Draining(),
 		Free: m.room.free, Short: m.room.short, Full: m.room.full, Crowded: m.store.crowded(),
 		Quarantine: m.quarantined.text(), Diverged: m.comparing.split, Copy: m.comparing.copy,
 		Aside: m.aside.kept, Level: m.chat.Level(), Behind: behind, Files: m.files.status(m), WebPush: m.notifier.status(m),

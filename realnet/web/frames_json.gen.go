@@ -33,6 +33,9 @@ func appendServerFrameJSON(b []byte, m *wire.ServerFrame) []byte {
 		b = append(appendClosingJSON(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	if v := m.GetBeat(); v != nil {
+		b = append(appendBeatJSON(append(b, `"beat":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -199,6 +202,19 @@ func appendClosingJSON(b []byte, m *wire.Closing) []byte {
 	b = append(strconv.AppendUint(append(b, `"epoch":`...), m.GetEpoch(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"index":`...), m.GetIndex(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"wentBack":`...), m.GetWentBack()), ',')
+	b = append(strconv.AppendBool(append(b, `"moved":`...), m.GetMoved()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendBeatJSON(b []byte, m *wire.Beat) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendBool(append(b, `"current":`...), m.GetCurrent()), ',')
+	b = append(b, `"lost":[`...)
+	for _, v := range m.GetLost() {
+		b = append(strconv.AppendUint(b, v, 10), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendUint(append(b, `"returnMs":`...), uint64(m.GetReturnMs()), 10), ',')
 	return closeJSON(b, '}')
 }
 

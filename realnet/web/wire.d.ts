@@ -14,6 +14,7 @@ declare namespace Sent {
     acks?: Array<Ack>;
     detaches?: Array<Detach>;
     screen?: Screen;
+    beats?: Beats;
   };
 
   type ClientHello = {
@@ -672,6 +673,10 @@ declare namespace Sent {
   type Screen = {
     conversations?: Array<number | `${bigint}`>;
   };
+
+  type Beats = {
+    everyMs?: number;
+  };
 }
 
 // Received is what frames_json.go writes. An enum value that has no name there is a number.
@@ -682,6 +687,7 @@ declare namespace Received {
     pushes: Array<Push>;
     replies: Array<Reply>;
     closings: Array<Closing>;
+    beat?: Beat;
   };
 
   type ServerHello = {
@@ -1269,6 +1275,7 @@ declare namespace Received {
     epoch: number;
     index: number;
     wentBack: boolean;
+    moved: boolean;
   };
 
   type Why =
@@ -1281,4 +1288,10 @@ declare namespace Received {
     | 'WHY_NO_SESSION'
     | 'WHY_FENCED'
     | 'WHY_OTHER_HISTORY' | number;
+
+  type Beat = {
+    current: boolean;
+    lost: Array<number>;
+    returnMs: number;
+  };
 }

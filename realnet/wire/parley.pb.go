@@ -3182,8 +3182,9 @@ func (x *RaftMark) GetTime() int64 {
 type Presence struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*HeardItem           `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"` // this feature level is needed; 0: none is
-	Now           bool                   `protobuf:"varint,3,opt,name=now,proto3" json:"now,omitempty"`     // readers wait until this is decided
+	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`      // this feature level is needed; 0: none is
+	Now           bool                   `protobuf:"varint,3,opt,name=now,proto3" json:"now,omitempty"`          // readers wait until this is decided
+	Lost          []uint64               `protobuf:"varint,4,rep,packed,name=lost,proto3" json:"lost,omitempty"` // from the leader: the members that it goes on without
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3237,6 +3238,13 @@ func (x *Presence) GetNow() bool {
 		return x.Now
 	}
 	return false
+}
+
+func (x *Presence) GetLost() []uint64 {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
 }
 
 type HeardItem struct {
@@ -3555,6 +3563,7 @@ type ClientFrame struct {
 	Acks          []*Ack                 `protobuf:"bytes,4,rep,name=acks,proto3" json:"acks,omitempty"`
 	Detaches      []*Detach              `protobuf:"bytes,5,rep,name=detaches,proto3" json:"detaches,omitempty"`
 	Screen        *Screen                `protobuf:"bytes,300,opt,name=screen,proto3" json:"screen,omitempty"` // replaces the one before
+	Beats         *Beats                 `protobuf:"bytes,301,opt,name=beats,proto3" json:"beats,omitempty"`   // the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3631,6 +3640,120 @@ func (x *ClientFrame) GetScreen() *Screen {
 	return nil
 }
 
+func (x *ClientFrame) GetBeats() *Beats {
+	if x != nil {
+		return x.Beats
+	}
+	return nil
+}
+
+// Beats asks the server never to be silent for longer than every_ms, so that the client soon notices if it freezes.
+// The server answers with a Beat at once. It needs no login. Servers up to 0.4 ignore it.
+type Beats struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EveryMs       uint32                 `protobuf:"varint,1,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"` // rounded down to a multiple of 700, but at least that; 0: no more beats
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Beats) Reset() {
+	*x = Beats{}
+	mi := &file_parley_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Beats) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Beats) ProtoMessage() {}
+
+func (x *Beats) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Beats.ProtoReflect.Descriptor instead.
+func (*Beats) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Beats) GetEveryMs() uint32 {
+	if x != nil {
+		return x.EveryMs
+	}
+	return 0
+}
+
+// Beat shows that the server runs. A session without a feed also gets one as soon as lost changes.
+type Beat struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Current       bool                   `protobuf:"varint,1,opt,name=current,proto3" json:"current,omitempty"`                   // a probe would have succeeded a moment ago. If not, only a probe can tell
+	Lost          []uint64               `protobuf:"varint,2,rep,packed,name=lost,proto3" json:"lost,omitempty"`                  // the servers that the cluster goes on without
+	ReturnMs      uint32                 `protobuf:"varint,3,opt,name=return_ms,json=returnMs,proto3" json:"return_ms,omitempty"` // if this server fails, clients that nobody looks at spread their return over this time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Beat) Reset() {
+	*x = Beat{}
+	mi := &file_parley_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Beat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Beat) ProtoMessage() {}
+
+func (x *Beat) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Beat.ProtoReflect.Descriptor instead.
+func (*Beat) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *Beat) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+func (x *Beat) GetLost() []uint64 {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+func (x *Beat) GetReturnMs() uint32 {
+	if x != nil {
+		return x.ReturnMs
+	}
+	return 0
+}
+
 // Screen is what a person can see at the moment. With it a session gets typists only of these conversations, and the activity of
 // others up to two seconds later, in one frame with other pushes. Events never wait. Servers of 0.1 and 0.2 ignore it.
 type Screen struct {
@@ -3642,7 +3765,7 @@ type Screen struct {
 
 func (x *Screen) Reset() {
 	*x = Screen{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3654,7 +3777,7 @@ func (x *Screen) String() string {
 func (*Screen) ProtoMessage() {}
 
 func (x *Screen) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3667,7 +3790,7 @@ func (x *Screen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Screen.ProtoReflect.Descriptor instead.
 func (*Screen) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Screen) GetConversations() []uint64 {
@@ -3690,7 +3813,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3702,7 +3825,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3715,7 +3838,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -3860,7 +3983,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3872,7 +3995,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3885,7 +4008,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Call) GetId() uint64 {
@@ -5330,7 +5453,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5342,7 +5465,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5355,7 +5478,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SignIn) GetName() string {
@@ -5394,7 +5517,7 @@ type FreshProof struct {
 
 func (x *FreshProof) Reset() {
 	*x = FreshProof{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5406,7 +5529,7 @@ func (x *FreshProof) String() string {
 func (*FreshProof) ProtoMessage() {}
 
 func (x *FreshProof) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5419,7 +5542,7 @@ func (x *FreshProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshProof.ProtoReflect.Descriptor instead.
 func (*FreshProof) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 type LinkProvider struct {
@@ -5430,7 +5553,7 @@ type LinkProvider struct {
 
 func (x *LinkProvider) Reset() {
 	*x = LinkProvider{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5442,7 +5565,7 @@ func (x *LinkProvider) String() string {
 func (*LinkProvider) ProtoMessage() {}
 
 func (x *LinkProvider) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5455,7 +5578,7 @@ func (x *LinkProvider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkProvider.ProtoReflect.Descriptor instead.
 func (*LinkProvider) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 type Unlink struct {
@@ -5467,7 +5590,7 @@ type Unlink struct {
 
 func (x *Unlink) Reset() {
 	*x = Unlink{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5479,7 +5602,7 @@ func (x *Unlink) String() string {
 func (*Unlink) ProtoMessage() {}
 
 func (x *Unlink) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5492,7 +5615,7 @@ func (x *Unlink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlink.ProtoReflect.Descriptor instead.
 func (*Unlink) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Unlink) GetName() string {
@@ -5511,7 +5634,7 @@ type ApproveDevice struct {
 
 func (x *ApproveDevice) Reset() {
 	*x = ApproveDevice{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5523,7 +5646,7 @@ func (x *ApproveDevice) String() string {
 func (*ApproveDevice) ProtoMessage() {}
 
 func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5536,7 +5659,7 @@ func (x *ApproveDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveDevice.ProtoReflect.Descriptor instead.
 func (*ApproveDevice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ApproveDevice) GetCode() string {
@@ -5555,7 +5678,7 @@ type CreateSinglePassword struct {
 
 func (x *CreateSinglePassword) Reset() {
 	*x = CreateSinglePassword{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5567,7 +5690,7 @@ func (x *CreateSinglePassword) String() string {
 func (*CreateSinglePassword) ProtoMessage() {}
 
 func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5580,7 +5703,7 @@ func (x *CreateSinglePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSinglePassword.ProtoReflect.Descriptor instead.
 func (*CreateSinglePassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CreateSinglePassword) GetHash() []byte {
@@ -5598,7 +5721,7 @@ type AddFactor struct {
 
 func (x *AddFactor) Reset() {
 	*x = AddFactor{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5610,7 +5733,7 @@ func (x *AddFactor) String() string {
 func (*AddFactor) ProtoMessage() {}
 
 func (x *AddFactor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5623,7 +5746,7 @@ func (x *AddFactor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFactor.ProtoReflect.Descriptor instead.
 func (*AddFactor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 type RemoveFactor struct {
@@ -5635,7 +5758,7 @@ type RemoveFactor struct {
 
 func (x *RemoveFactor) Reset() {
 	*x = RemoveFactor{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5647,7 +5770,7 @@ func (x *RemoveFactor) String() string {
 func (*RemoveFactor) ProtoMessage() {}
 
 func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5660,7 +5783,7 @@ func (x *RemoveFactor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveFactor.ProtoReflect.Descriptor instead.
 func (*RemoveFactor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RemoveFactor) GetId() uint64 {
@@ -5679,7 +5802,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5691,7 +5814,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5704,7 +5827,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ResetFactors) GetName() string {
@@ -5722,7 +5845,7 @@ type ListFactors struct {
 
 func (x *ListFactors) Reset() {
 	*x = ListFactors{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +5857,7 @@ func (x *ListFactors) String() string {
 func (*ListFactors) ProtoMessage() {}
 
 func (x *ListFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +5870,7 @@ func (x *ListFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFactors.ProtoReflect.Descriptor instead.
 func (*ListFactors) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 type FactorList struct {
@@ -5760,7 +5883,7 @@ type FactorList struct {
 
 func (x *FactorList) Reset() {
 	*x = FactorList{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5772,7 +5895,7 @@ func (x *FactorList) String() string {
 func (*FactorList) ProtoMessage() {}
 
 func (x *FactorList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5785,7 +5908,7 @@ func (x *FactorList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorList.ProtoReflect.Descriptor instead.
 func (*FactorList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FactorList) GetList() []*Factor {
@@ -5817,7 +5940,7 @@ type Factor struct {
 
 func (x *Factor) Reset() {
 	*x = Factor{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5829,7 +5952,7 @@ func (x *Factor) String() string {
 func (*Factor) ProtoMessage() {}
 
 func (x *Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5842,7 +5965,7 @@ func (x *Factor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Factor.ProtoReflect.Descriptor instead.
 func (*Factor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Factor) GetId() uint64 {
@@ -5905,7 +6028,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5917,7 +6040,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5930,7 +6053,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Signup) GetName() string {
@@ -5965,7 +6088,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6100,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6113,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Login) GetName() string {
@@ -6022,7 +6145,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6034,7 +6157,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6047,7 +6170,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 type Passwd struct {
@@ -6059,7 +6182,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6071,7 +6194,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6084,7 +6207,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -6102,7 +6225,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6114,7 +6237,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6127,7 +6250,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 type Send struct {
@@ -6144,7 +6267,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6156,7 +6279,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6169,7 +6292,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Send) GetTo() string {
@@ -6222,7 +6345,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6234,7 +6357,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6247,7 +6370,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 type List struct {
@@ -6261,7 +6384,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6273,7 +6396,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6286,7 +6409,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *List) GetPrefix() string {
@@ -6328,7 +6451,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6340,7 +6463,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6353,7 +6476,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *History) GetWith() string {
@@ -6434,7 +6557,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6446,7 +6569,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6459,7 +6582,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -6473,7 +6596,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6485,7 +6608,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6498,7 +6621,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Set) GetName() string {
@@ -6532,7 +6655,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6544,7 +6667,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6557,7 +6680,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Search) GetWords() string {
@@ -6621,7 +6744,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6633,7 +6756,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6646,7 +6769,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -6681,7 +6804,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6693,7 +6816,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6706,7 +6829,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -6740,7 +6863,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6752,7 +6875,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6765,7 +6888,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Block) GetName() string {
@@ -6784,7 +6907,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6796,7 +6919,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6809,7 +6932,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Unblock) GetName() string {
@@ -6827,7 +6950,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6839,7 +6962,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6852,7 +6975,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -6869,7 +6992,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6881,7 +7004,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6894,7 +7017,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -6943,7 +7066,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6955,7 +7078,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6968,7 +7091,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SetRole) GetName() string {
@@ -7001,7 +7124,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7013,7 +7136,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7026,7 +7149,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Suspend) GetName() string {
@@ -7045,7 +7168,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7057,7 +7180,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7070,7 +7193,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Resume) GetName() string {
@@ -7089,7 +7212,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7101,7 +7224,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7114,7 +7237,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -7136,7 +7259,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7148,7 +7271,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7161,7 +7284,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -7194,7 +7317,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7206,7 +7329,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7219,7 +7342,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -7239,7 +7362,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7251,7 +7374,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7264,7 +7387,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -7282,7 +7405,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7294,7 +7417,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7307,7 +7430,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 type InviteList struct {
@@ -7319,7 +7442,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7331,7 +7454,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7344,7 +7467,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -7368,7 +7491,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7380,7 +7503,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7393,7 +7516,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -7449,7 +7572,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7461,7 +7584,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7474,7 +7597,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListDevices) GetName() string {
@@ -7494,7 +7617,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7506,7 +7629,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7519,7 +7642,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *DeviceList) GetName() string {
@@ -7550,7 +7673,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7562,7 +7685,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7575,7 +7698,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Device) GetId() []byte {
@@ -7631,7 +7754,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7643,7 +7766,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7656,7 +7779,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *EndDevices) GetName() string {
@@ -7691,7 +7814,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7703,7 +7826,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7716,7 +7839,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CreateReset) GetName() string {
@@ -7751,7 +7874,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7763,7 +7886,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7776,7 +7899,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *UseReset) GetName() string {
@@ -7809,7 +7932,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7821,7 +7944,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7834,7 +7957,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -7854,7 +7977,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +7989,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +8002,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -7912,7 +8035,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7924,7 +8047,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7937,7 +8060,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -8008,7 +8131,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8020,7 +8143,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8033,7 +8156,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Where) GetName() string {
@@ -8064,7 +8187,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8076,7 +8199,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8089,7 +8212,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -8145,7 +8268,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8157,7 +8280,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8170,7 +8293,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -8204,7 +8327,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8216,7 +8339,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8229,7 +8352,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -8257,7 +8380,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8269,7 +8392,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8282,7 +8405,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -8318,7 +8441,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8330,7 +8453,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8343,7 +8466,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -8385,7 +8508,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8397,7 +8520,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8410,7 +8533,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -8443,7 +8566,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8455,7 +8578,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8468,7 +8591,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -8511,7 +8634,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8523,7 +8646,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8536,7 +8659,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -8728,7 +8851,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8740,7 +8863,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8753,7 +8876,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -8810,7 +8933,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8822,7 +8945,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8835,7 +8958,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -8880,7 +9003,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8892,7 +9015,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8905,7 +9028,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *React) GetIn() *Where {
@@ -8947,7 +9070,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8959,7 +9082,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8972,7 +9095,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -9007,7 +9130,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9019,7 +9142,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9032,7 +9155,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -9067,7 +9190,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9079,7 +9202,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9092,7 +9215,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -9128,7 +9251,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9140,7 +9263,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9153,7 +9276,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -9195,7 +9318,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9207,7 +9330,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9220,7 +9343,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -9256,7 +9379,7 @@ type SetRoomOption struct {
 
 func (x *SetRoomOption) Reset() {
 	*x = SetRoomOption{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9268,7 +9391,7 @@ func (x *SetRoomOption) String() string {
 func (*SetRoomOption) ProtoMessage() {}
 
 func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9281,7 +9404,7 @@ func (x *SetRoomOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoomOption.ProtoReflect.Descriptor instead.
 func (*SetRoomOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SetRoomOption) GetRoom() *Where {
@@ -9315,7 +9438,7 @@ type SetChoice struct {
 
 func (x *SetChoice) Reset() {
 	*x = SetChoice{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9327,7 +9450,7 @@ func (x *SetChoice) String() string {
 func (*SetChoice) ProtoMessage() {}
 
 func (x *SetChoice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9340,7 +9463,7 @@ func (x *SetChoice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetChoice.ProtoReflect.Descriptor instead.
 func (*SetChoice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SetChoice) GetKey() string {
@@ -9365,7 +9488,7 @@ type ListChoices struct {
 
 func (x *ListChoices) Reset() {
 	*x = ListChoices{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9377,7 +9500,7 @@ func (x *ListChoices) String() string {
 func (*ListChoices) ProtoMessage() {}
 
 func (x *ListChoices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9390,7 +9513,7 @@ func (x *ListChoices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChoices.ProtoReflect.Descriptor instead.
 func (*ListChoices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 type ChoiceList struct {
@@ -9402,7 +9525,7 @@ type ChoiceList struct {
 
 func (x *ChoiceList) Reset() {
 	*x = ChoiceList{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9414,7 +9537,7 @@ func (x *ChoiceList) String() string {
 func (*ChoiceList) ProtoMessage() {}
 
 func (x *ChoiceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9427,7 +9550,7 @@ func (x *ChoiceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChoiceList.ProtoReflect.Descriptor instead.
 func (*ChoiceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ChoiceList) GetList() []*Choice {
@@ -9447,7 +9570,7 @@ type Choice struct {
 
 func (x *Choice) Reset() {
 	*x = Choice{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9459,7 +9582,7 @@ func (x *Choice) String() string {
 func (*Choice) ProtoMessage() {}
 
 func (x *Choice) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9472,7 +9595,7 @@ func (x *Choice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Choice.ProtoReflect.Descriptor instead.
 func (*Choice) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Choice) GetKey() string {
@@ -9502,7 +9625,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9514,7 +9637,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9527,7 +9650,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -9569,7 +9692,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9581,7 +9704,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9594,7 +9717,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -9628,7 +9751,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9640,7 +9763,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9653,7 +9776,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *People) GetList() []*Person {
@@ -9690,7 +9813,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9702,7 +9825,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9715,7 +9838,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -9812,7 +9935,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9824,7 +9947,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9837,7 +9960,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -9866,7 +9989,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9878,7 +10001,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9891,7 +10014,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -9941,7 +10064,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9953,7 +10076,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9966,7 +10089,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -10051,7 +10174,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10063,7 +10186,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10076,7 +10199,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -10118,7 +10241,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10130,7 +10253,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10143,7 +10266,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -10189,7 +10312,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10201,7 +10324,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10214,7 +10337,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -10321,7 +10444,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10333,7 +10456,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10346,7 +10469,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -10386,7 +10509,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10398,7 +10521,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10411,7 +10534,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -10429,13 +10552,14 @@ type ServerFrame struct {
 	Pushes        []*Push                `protobuf:"bytes,3,rep,name=pushes,proto3" json:"pushes,omitempty"`
 	Replies       []*Reply               `protobuf:"bytes,4,rep,name=replies,proto3" json:"replies,omitempty"`
 	Closings      []*Closing             `protobuf:"bytes,5,rep,name=closings,proto3" json:"closings,omitempty"`
+	Beat          *Beat                  `protobuf:"bytes,6,opt,name=beat,proto3" json:"beat,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10447,7 +10571,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10460,7 +10584,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -10498,6 +10622,13 @@ func (x *ServerFrame) GetClosings() []*Closing {
 	return nil
 }
 
+func (x *ServerFrame) GetBeat() *Beat {
+	if x != nil {
+		return x.Beat
+	}
+	return nil
+}
+
 // ServerHello answers a ClientHello. When protocol or cluster do not match, the stream ends
 // after it with FAILED_PRECONDITION.
 type ServerHello struct {
@@ -10522,7 +10653,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10534,7 +10665,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10547,7 +10678,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -10659,7 +10790,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10671,7 +10802,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10684,7 +10815,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -10713,7 +10844,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10725,7 +10856,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10738,7 +10869,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Member) GetId() uint64 {
@@ -10786,7 +10917,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10798,7 +10929,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10811,7 +10942,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -10962,7 +11093,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10974,7 +11105,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10987,7 +11118,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -11253,7 +11384,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11265,7 +11396,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11278,7 +11409,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Result) GetCode() string {
@@ -11404,7 +11535,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11416,7 +11547,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11429,7 +11560,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Page) GetNames() []string {
@@ -11467,7 +11598,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11479,7 +11610,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11492,7 +11623,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -11600,7 +11731,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11612,7 +11743,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11625,7 +11756,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -11746,7 +11877,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11758,7 +11889,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11771,7 +11902,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -11917,7 +12048,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11929,7 +12060,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11942,7 +12073,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -12017,7 +12148,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12029,7 +12160,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12042,7 +12173,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -12121,7 +12252,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12133,7 +12264,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12146,7 +12277,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -12284,13 +12415,14 @@ type Closing struct {
 	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	WentBack      bool                   `protobuf:"varint,6,opt,name=went_back,json=wentBack,proto3" json:"went_back,omitempty"` // other history: the cluster lacks the anchor
+	Moved         bool                   `protobuf:"varint,7,opt,name=moved,proto3" json:"moved,omitempty"`                       // resume: the server is about to stop, so attach at another one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12302,7 +12434,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12315,7 +12447,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -12360,6 +12492,13 @@ func (x *Closing) GetWentBack() bool {
 	return false
 }
 
+func (x *Closing) GetMoved() bool {
+	if x != nil {
+		return x.Moved
+	}
+	return false
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Proof         []byte                 `protobuf:"bytes,1,opt,name=proof,proto3" json:"proof,omitempty"` // that the caller can read a server's directory, see ProveStatus. Without it the reply has no details
@@ -12369,7 +12508,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12381,7 +12520,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12394,7 +12533,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -12471,7 +12610,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12483,7 +12622,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12496,7 +12635,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -12918,7 +13057,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12930,7 +13069,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12943,7 +13082,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -12997,7 +13136,7 @@ type OldName struct {
 
 func (x *OldName) Reset() {
 	*x = OldName{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13009,7 +13148,7 @@ func (x *OldName) String() string {
 func (*OldName) ProtoMessage() {}
 
 func (x *OldName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13022,7 +13161,7 @@ func (x *OldName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OldName.ProtoReflect.Descriptor instead.
 func (*OldName) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *OldName) GetName() string {
@@ -13075,7 +13214,7 @@ type RevokeDomainRequest struct {
 
 func (x *RevokeDomainRequest) Reset() {
 	*x = RevokeDomainRequest{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13087,7 +13226,7 @@ func (x *RevokeDomainRequest) String() string {
 func (*RevokeDomainRequest) ProtoMessage() {}
 
 func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13100,7 +13239,7 @@ func (x *RevokeDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainRequest.ProtoReflect.Descriptor instead.
 func (*RevokeDomainRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 type RevokeDomainReply struct {
@@ -13114,7 +13253,7 @@ type RevokeDomainReply struct {
 
 func (x *RevokeDomainReply) Reset() {
 	*x = RevokeDomainReply{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13126,7 +13265,7 @@ func (x *RevokeDomainReply) String() string {
 func (*RevokeDomainReply) ProtoMessage() {}
 
 func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13139,7 +13278,7 @@ func (x *RevokeDomainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeDomainReply.ProtoReflect.Descriptor instead.
 func (*RevokeDomainReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *RevokeDomainReply) GetDone() []string {
@@ -13176,7 +13315,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13188,7 +13327,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13201,7 +13340,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -13255,7 +13394,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13267,7 +13406,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13280,7 +13419,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -13343,7 +13482,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13355,7 +13494,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13368,7 +13507,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -13407,7 +13546,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13419,7 +13558,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13432,7 +13571,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -13539,7 +13678,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13551,7 +13690,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13564,7 +13703,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -13603,7 +13742,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13615,7 +13754,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13628,7 +13767,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 type UpgradeRequest struct {
@@ -13639,7 +13778,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13651,7 +13790,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13664,7 +13803,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 type UpgradeReply struct {
@@ -13676,7 +13815,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13688,7 +13827,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13701,7 +13840,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -13722,7 +13861,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13734,7 +13873,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13747,7 +13886,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -13777,7 +13916,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13789,7 +13928,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13802,7 +13941,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -13848,7 +13987,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13860,7 +13999,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13873,7 +14012,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *File) GetKey() string {
@@ -13934,7 +14073,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13946,7 +14085,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13959,7 +14098,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -13978,7 +14117,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13990,7 +14129,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14003,7 +14142,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -14026,7 +14165,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14038,7 +14177,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14051,7 +14190,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -14100,7 +14239,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14112,7 +14251,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14125,7 +14264,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -14160,7 +14299,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14172,7 +14311,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14185,7 +14324,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -14214,7 +14353,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14226,7 +14365,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14239,7 +14378,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -14282,7 +14421,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14294,7 +14433,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14307,7 +14446,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -14341,7 +14480,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14353,7 +14492,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14366,7 +14505,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -14392,7 +14531,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14404,7 +14543,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14417,7 +14556,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -14445,7 +14584,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14457,7 +14596,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14470,7 +14609,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -14546,7 +14685,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14558,7 +14697,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14571,7 +14710,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -14619,7 +14758,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14631,7 +14770,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14644,7 +14783,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -14805,7 +14944,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14817,7 +14956,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14830,7 +14969,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -14858,7 +14997,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14870,7 +15009,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14883,7 +15022,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -14916,7 +15055,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14928,7 +15067,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14941,7 +15080,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -14960,7 +15099,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14972,7 +15111,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14985,7 +15124,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -15006,7 +15145,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15018,7 +15157,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15031,7 +15170,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -15065,7 +15204,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15077,7 +15216,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15090,7 +15229,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -15116,7 +15255,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15128,7 +15267,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15141,7 +15280,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -15159,7 +15298,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15171,7 +15310,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15184,7 +15323,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 type OutsideReply struct {
@@ -15203,7 +15342,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15215,7 +15354,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15228,7 +15367,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -15303,7 +15442,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15315,7 +15454,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15328,7 +15467,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -15397,7 +15536,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15409,7 +15548,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15422,7 +15561,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -15505,7 +15644,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15517,7 +15656,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15530,7 +15669,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -15604,7 +15743,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15616,7 +15755,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15629,7 +15768,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -15691,7 +15830,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15703,7 +15842,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15716,7 +15855,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -15743,7 +15882,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15755,7 +15894,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15768,7 +15907,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -15794,7 +15933,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15806,7 +15945,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15819,7 +15958,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -15836,7 +15975,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15848,7 +15987,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15861,7 +16000,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -15907,7 +16046,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15919,7 +16058,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15932,7 +16071,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 type ShowNotify struct {
@@ -15943,7 +16082,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15955,7 +16094,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15968,7 +16107,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -15980,7 +16119,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15992,7 +16131,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16005,7 +16144,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 type NotifyState struct {
@@ -16023,7 +16162,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16035,7 +16174,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16048,7 +16187,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -16110,7 +16249,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16122,7 +16261,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16135,7 +16274,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -16164,7 +16303,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16176,7 +16315,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16189,7 +16328,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -16236,7 +16375,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16248,7 +16387,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16261,7 +16400,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -16323,7 +16462,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16335,7 +16474,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16348,7 +16487,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -16376,7 +16515,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16388,7 +16527,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16401,7 +16540,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -16435,7 +16574,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16447,7 +16586,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16460,7 +16599,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -16487,7 +16626,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16499,7 +16638,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16512,7 +16651,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -16539,7 +16678,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16551,7 +16690,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16564,7 +16703,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 type EraseUser struct {
@@ -16577,7 +16716,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16589,7 +16728,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16602,7 +16741,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *EraseUser) GetName() string {
@@ -16630,7 +16769,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16642,7 +16781,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16655,7 +16794,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -16688,7 +16827,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16700,7 +16839,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16713,7 +16852,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -16736,7 +16875,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16748,7 +16887,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16761,7 +16900,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -16809,7 +16948,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16821,7 +16960,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16834,7 +16973,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -16865,7 +17004,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16877,7 +17016,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16890,7 +17029,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -16954,7 +17093,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16966,7 +17105,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16979,7 +17118,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -17068,7 +17207,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17080,7 +17219,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17093,7 +17232,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -17114,7 +17253,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17126,7 +17265,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17139,7 +17278,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -17176,7 +17315,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17188,7 +17327,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17201,7 +17340,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -17249,7 +17388,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17261,7 +17400,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17274,7 +17413,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -17301,7 +17440,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17313,7 +17452,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17326,7 +17465,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -17356,7 +17495,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17368,7 +17507,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17381,7 +17520,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -17441,7 +17580,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17453,7 +17592,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17466,7 +17605,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -17565,7 +17704,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17577,7 +17716,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17590,7 +17729,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -17623,7 +17762,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17635,7 +17774,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17648,7 +17787,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -17667,7 +17806,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17679,7 +17818,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17692,7 +17831,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -17711,7 +17850,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17723,7 +17862,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17736,7 +17875,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -17763,7 +17902,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17775,7 +17914,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17788,7 +17927,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -17865,7 +18004,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17877,7 +18016,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17890,7 +18029,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -17923,7 +18062,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17935,7 +18074,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17948,7 +18087,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *Offboard) GetName() string {
@@ -18010,7 +18149,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18022,7 +18161,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18035,7 +18174,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -18079,7 +18218,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18091,7 +18230,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18104,7 +18243,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -18244,7 +18383,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18256,7 +18395,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18269,7 +18408,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *CreateBot) GetName() string {
@@ -18296,7 +18435,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18308,7 +18447,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18321,7 +18460,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -18349,7 +18488,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18361,7 +18500,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18374,7 +18513,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -18399,7 +18538,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18411,7 +18550,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18424,7 +18563,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 type ImportSiteReply struct {
@@ -18436,7 +18575,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18448,7 +18587,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18461,7 +18600,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -18481,7 +18620,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18493,7 +18632,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18506,7 +18645,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -18532,7 +18671,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18544,7 +18683,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18557,7 +18696,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -18576,7 +18715,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18588,7 +18727,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18601,7 +18740,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -18624,7 +18763,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18636,7 +18775,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18649,7 +18788,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -18869,11 +19008,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05chain\x18\x03 \x01(\fR\x05chain\x12\x12\n" +
-	"\x04time\x18\x04 \x01(\x10R\x04time\"^\n" +
+	"\x04time\x18\x04 \x01(\x10R\x04time\"r\n" +
 	"\bPresence\x12*\n" +
 	"\x05items\x18\x01 \x03(\v2\x14.parley.v1.HeardItemR\x05items\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x10\n" +
-	"\x03now\x18\x03 \x01(\bR\x03now\"x\n" +
+	"\x03now\x18\x03 \x01(\bR\x03now\x12\x12\n" +
+	"\x04lost\x18\x04 \x03(\x04R\x04lost\"x\n" +
 	"\tHeardItem\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\fR\x06device\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
@@ -18897,14 +19037,21 @@ const file_parley_proto_rawDesc = "" +
 	"\x04next\x18\x03 \x01(\x04R\x04next\x12\x12\n" +
 	"\x04done\x18\x04 \x01(\bR\x04done\x12\x18\n" +
 	"\arefused\x18\x05 \x01(\bR\arefused\x12\x0e\n" +
-	"\x02by\x18\x06 \x01(\x04R\x02by\"\x90\x02\n" +
+	"\x02by\x18\x06 \x01(\x04R\x02by\"\xb9\x02\n" +
 	"\vClientFrame\x12,\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.parley.v1.ClientHelloR\x05hello\x12%\n" +
 	"\x05calls\x18\x02 \x03(\v2\x0f.parley.v1.CallR\x05calls\x12-\n" +
 	"\battaches\x18\x03 \x03(\v2\x11.parley.v1.AttachR\battaches\x12\"\n" +
 	"\x04acks\x18\x04 \x03(\v2\x0e.parley.v1.AckR\x04acks\x12-\n" +
 	"\bdetaches\x18\x05 \x03(\v2\x11.parley.v1.DetachR\bdetaches\x12*\n" +
-	"\x06screen\x18\xac\x02 \x01(\v2\x11.parley.v1.ScreenR\x06screen\".\n" +
+	"\x06screen\x18\xac\x02 \x01(\v2\x11.parley.v1.ScreenR\x06screen\x12'\n" +
+	"\x05beats\x18\xad\x02 \x01(\v2\x10.parley.v1.BeatsR\x05beats\"\"\n" +
+	"\x05Beats\x12\x19\n" +
+	"\bevery_ms\x18\x01 \x01(\rR\aeveryMs\"Q\n" +
+	"\x04Beat\x12\x18\n" +
+	"\acurrent\x18\x01 \x01(\bR\acurrent\x12\x12\n" +
+	"\x04lost\x18\x02 \x03(\x04R\x04lost\x12\x1b\n" +
+	"\treturn_ms\x18\x03 \x01(\rR\breturnMs\".\n" +
 	"\x06Screen\x12$\n" +
 	"\rconversations\x18\x01 \x03(\x04R\rconversations\"\x80\x01\n" +
 	"\vClientHello\x12\x1a\n" +
@@ -19406,13 +19553,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x05marks\x18\x03 \x03(\v2\x0f.parley.v1.MarkR\x05marks\x12\x10\n" +
 	"\x03now\x18\x04 \x01(\bR\x03now\"\x1a\n" +
 	"\x06Detach\x12\x10\n" +
-	"\x03sub\x18\x01 \x01(\x04R\x03sub\"\xf1\x01\n" +
+	"\x03sub\x18\x01 \x01(\x04R\x03sub\"\x96\x02\n" +
 	"\vServerFrame\x12,\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.parley.v1.ServerHelloR\x05hello\x12/\n" +
 	"\battached\x18\x02 \x03(\v2\x13.parley.v1.AttachedR\battached\x12'\n" +
 	"\x06pushes\x18\x03 \x03(\v2\x0f.parley.v1.PushR\x06pushes\x12*\n" +
 	"\areplies\x18\x04 \x03(\v2\x10.parley.v1.ReplyR\areplies\x12.\n" +
-	"\bclosings\x18\x05 \x03(\v2\x12.parley.v1.ClosingR\bclosings\"\xc7\x03\n" +
+	"\bclosings\x18\x05 \x03(\v2\x12.parley.v1.ClosingR\bclosings\x12#\n" +
+	"\x04beat\x18\x06 \x01(\v2\x0f.parley.v1.BeatR\x04beat\"\xc7\x03\n" +
 	"\vServerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x18\n" +
@@ -19601,14 +19749,15 @@ const file_parley_proto_rawDesc = "" +
 	"\bactivity\x18\xd2\x01 \x01(\v2\x19.parley.v1.ActivityChangeR\bactivity\x12*\n" +
 	"\x06typist\x18\xd3\x01 \x01(\v2\x11.parley.v1.TypistR\x06typist\x12&\n" +
 	"\x0enotify_changed\x18\xfa\x01 \x01(\bR\rnotifyChanged\x12\x17\n" +
-	"\x06erased\x18\x8e\x02 \x01(\bR\x06erased\"\x96\x01\n" +
+	"\x06erased\x18\x8e\x02 \x01(\bR\x06erased\"\xac\x01\n" +
 	"\aClosing\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12 \n" +
 	"\x03why\x18\x02 \x01(\x0e2\x0e.parley.v1.WhyR\x03why\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
-	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
+	"\twent_back\x18\x06 \x01(\bR\bwentBack\x12\x14\n" +
+	"\x05moved\x18\a \x01(\bR\x05moved\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x98\x0f\n" +
 	"\vStatusReply\x12!\n" +
@@ -20282,7 +20431,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 13)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 226)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 228)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -20332,197 +20481,199 @@ var file_parley_proto_goTypes = []any{
 	(*Chunk)(nil),                // 45: parley.v1.Chunk
 	(*ChunkAck)(nil),             // 46: parley.v1.ChunkAck
 	(*ClientFrame)(nil),          // 47: parley.v1.ClientFrame
-	(*Screen)(nil),               // 48: parley.v1.Screen
-	(*ClientHello)(nil),          // 49: parley.v1.ClientHello
-	(*Call)(nil),                 // 50: parley.v1.Call
-	(*SignIn)(nil),               // 51: parley.v1.SignIn
-	(*FreshProof)(nil),           // 52: parley.v1.FreshProof
-	(*LinkProvider)(nil),         // 53: parley.v1.LinkProvider
-	(*Unlink)(nil),               // 54: parley.v1.Unlink
-	(*ApproveDevice)(nil),        // 55: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil), // 56: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),            // 57: parley.v1.AddFactor
-	(*RemoveFactor)(nil),         // 58: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),         // 59: parley.v1.ResetFactors
-	(*ListFactors)(nil),          // 60: parley.v1.ListFactors
-	(*FactorList)(nil),           // 61: parley.v1.FactorList
-	(*Factor)(nil),               // 62: parley.v1.Factor
-	(*Signup)(nil),               // 63: parley.v1.Signup
-	(*Login)(nil),                // 64: parley.v1.Login
-	(*Logout)(nil),               // 65: parley.v1.Logout
-	(*Passwd)(nil),               // 66: parley.v1.Passwd
-	(*DeleteAccount)(nil),        // 67: parley.v1.DeleteAccount
-	(*Send)(nil),                 // 68: parley.v1.Send
-	(*Void)(nil),                 // 69: parley.v1.Void
-	(*List)(nil),                 // 70: parley.v1.List
-	(*History)(nil),              // 71: parley.v1.History
-	(*Whoami)(nil),               // 72: parley.v1.Whoami
-	(*Set)(nil),                  // 73: parley.v1.Set
-	(*Search)(nil),               // 74: parley.v1.Search
-	(*Found)(nil),                // 75: parley.v1.Found
-	(*Hit)(nil),                  // 76: parley.v1.Hit
-	(*Block)(nil),                // 77: parley.v1.Block
-	(*Unblock)(nil),              // 78: parley.v1.Unblock
-	(*ListBlocked)(nil),          // 79: parley.v1.ListBlocked
-	(*CreateInvite)(nil),         // 80: parley.v1.CreateInvite
-	(*SetRole)(nil),              // 81: parley.v1.SetRole
-	(*Suspend)(nil),              // 82: parley.v1.Suspend
-	(*Resume)(nil),               // 83: parley.v1.Resume
-	(*ResetPassword)(nil),        // 84: parley.v1.ResetPassword
-	(*CleanRooms)(nil),           // 85: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),           // 86: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),         // 87: parley.v1.RevokeInvite
-	(*ListInvites)(nil),          // 88: parley.v1.ListInvites
-	(*InviteList)(nil),           // 89: parley.v1.InviteList
-	(*OpenInvite)(nil),           // 90: parley.v1.OpenInvite
-	(*ListDevices)(nil),          // 91: parley.v1.ListDevices
-	(*DeviceList)(nil),           // 92: parley.v1.DeviceList
-	(*Device)(nil),               // 93: parley.v1.Device
-	(*EndDevices)(nil),           // 94: parley.v1.EndDevices
-	(*CreateReset)(nil),          // 95: parley.v1.CreateReset
-	(*UseReset)(nil),             // 96: parley.v1.UseReset
-	(*ListAllRooms)(nil),         // 97: parley.v1.ListAllRooms
-	(*RoomList)(nil),             // 98: parley.v1.RoomList
-	(*RoomOverview)(nil),         // 99: parley.v1.RoomOverview
-	(*Where)(nil),                // 100: parley.v1.Where
-	(*ChangeRoom)(nil),           // 101: parley.v1.ChangeRoom
-	(*Edit)(nil),                 // 102: parley.v1.Edit
-	(*Unsend)(nil),               // 103: parley.v1.Unsend
-	(*MarkRead)(nil),             // 104: parley.v1.MarkRead
-	(*ListConversations)(nil),    // 105: parley.v1.ListConversations
-	(*ListRooms)(nil),            // 106: parley.v1.ListRooms
-	(*ListMembers)(nil),          // 107: parley.v1.ListMembers
-	(*Summary)(nil),              // 108: parley.v1.Summary
-	(*RoomMember)(nil),           // 109: parley.v1.RoomMember
-	(*Listing)(nil),              // 110: parley.v1.Listing
-	(*React)(nil),                // 111: parley.v1.React
-	(*Pin)(nil),                  // 112: parley.v1.Pin
-	(*Follow)(nil),               // 113: parley.v1.Follow
-	(*MarkThread)(nil),           // 114: parley.v1.MarkThread
-	(*SetProfile)(nil),           // 115: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),        // 116: parley.v1.ConfigureRoom
-	(*SetRoomOption)(nil),        // 117: parley.v1.SetRoomOption
-	(*SetChoice)(nil),            // 118: parley.v1.SetChoice
-	(*ListChoices)(nil),          // 119: parley.v1.ListChoices
-	(*ChoiceList)(nil),           // 120: parley.v1.ChoiceList
-	(*Choice)(nil),               // 121: parley.v1.Choice
-	(*ListMessages)(nil),         // 122: parley.v1.ListMessages
-	(*ListPeople)(nil),           // 123: parley.v1.ListPeople
-	(*People)(nil),               // 124: parley.v1.People
-	(*Person)(nil),               // 125: parley.v1.Person
-	(*Typing)(nil),               // 126: parley.v1.Typing
-	(*Typist)(nil),               // 127: parley.v1.Typist
-	(*Activity)(nil),             // 128: parley.v1.Activity
-	(*Reaction)(nil),             // 129: parley.v1.Reaction
-	(*ActivityChange)(nil),       // 130: parley.v1.ActivityChange
-	(*Attach)(nil),               // 131: parley.v1.Attach
-	(*Ack)(nil),                  // 132: parley.v1.Ack
-	(*Detach)(nil),               // 133: parley.v1.Detach
-	(*ServerFrame)(nil),          // 134: parley.v1.ServerFrame
-	(*ServerHello)(nil),          // 135: parley.v1.ServerHello
-	(*Ancestor)(nil),             // 136: parley.v1.Ancestor
-	(*Member)(nil),               // 137: parley.v1.Member
-	(*Policy)(nil),               // 138: parley.v1.Policy
-	(*Reply)(nil),                // 139: parley.v1.Reply
-	(*Result)(nil),               // 140: parley.v1.Result
-	(*Page)(nil),                 // 141: parley.v1.Page
-	(*Thread)(nil),               // 142: parley.v1.Thread
-	(*Identity)(nil),             // 143: parley.v1.Identity
-	(*Message)(nil),              // 144: parley.v1.Message
-	(*Event)(nil),                // 145: parley.v1.Event
-	(*Attached)(nil),             // 146: parley.v1.Attached
-	(*Push)(nil),                 // 147: parley.v1.Push
-	(*Closing)(nil),              // 148: parley.v1.Closing
-	(*StatusRequest)(nil),        // 149: parley.v1.StatusRequest
-	(*StatusReply)(nil),          // 150: parley.v1.StatusReply
-	(*DomainStatus)(nil),         // 151: parley.v1.DomainStatus
-	(*OldName)(nil),              // 152: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),  // 153: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),    // 154: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),            // 155: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),    // 156: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),       // 157: parley.v1.RollbackReport
-	(*MemberStatus)(nil),         // 158: parley.v1.MemberStatus
-	(*BackupStatus)(nil),         // 159: parley.v1.BackupStatus
-	(*BackupRequest)(nil),        // 160: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),       // 161: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),         // 162: parley.v1.UpgradeReply
-	(*BackupPart)(nil),           // 163: parley.v1.BackupPart
-	(*BackupHead)(nil),           // 164: parley.v1.BackupHead
-	(*File)(nil),                 // 165: parley.v1.File
-	(*DropFile)(nil),             // 166: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 167: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 168: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 169: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 170: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 171: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 172: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 173: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 174: parley.v1.FilePart
-	(*FileReport)(nil),           // 175: parley.v1.FileReport
-	(*FileCount)(nil),            // 176: parley.v1.FileCount
-	(*FileStatus)(nil),           // 177: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 178: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 179: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 180: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 181: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 182: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 183: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 184: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 185: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 186: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 187: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 188: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 189: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 190: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 191: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 192: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 193: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 194: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 195: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 196: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 197: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 198: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 199: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 200: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 201: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 202: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 203: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 204: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 205: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 206: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 207: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 208: parley.v1.SetRetention
-	(*ListErased)(nil),           // 209: parley.v1.ListErased
-	(*ErasedList)(nil),           // 210: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 211: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 212: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 213: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 214: parley.v1.ListReports
-	(*ReportList)(nil),           // 215: parley.v1.ReportList
-	(*Report)(nil),               // 216: parley.v1.Report
-	(*ListActions)(nil),          // 217: parley.v1.ListActions
-	(*ActionList)(nil),           // 218: parley.v1.ActionList
-	(*Action)(nil),               // 219: parley.v1.Action
-	(*ErasureStatus)(nil),        // 220: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 221: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 222: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 223: parley.v1.ListHooks
-	(*HookList)(nil),             // 224: parley.v1.HookList
-	(*Hook)(nil),                 // 225: parley.v1.Hook
-	(*TakeHook)(nil),             // 226: parley.v1.TakeHook
-	(*Offboard)(nil),             // 227: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 228: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 229: parley.v1.Belongings
-	(*CreateBot)(nil),            // 230: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 231: parley.v1.SetBotToken
-	(*Relay)(nil),                // 232: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 233: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 234: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 235: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 236: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 237: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 238: parley.v1.PostCounts
+	(*Beats)(nil),                // 48: parley.v1.Beats
+	(*Beat)(nil),                 // 49: parley.v1.Beat
+	(*Screen)(nil),               // 50: parley.v1.Screen
+	(*ClientHello)(nil),          // 51: parley.v1.ClientHello
+	(*Call)(nil),                 // 52: parley.v1.Call
+	(*SignIn)(nil),               // 53: parley.v1.SignIn
+	(*FreshProof)(nil),           // 54: parley.v1.FreshProof
+	(*LinkProvider)(nil),         // 55: parley.v1.LinkProvider
+	(*Unlink)(nil),               // 56: parley.v1.Unlink
+	(*ApproveDevice)(nil),        // 57: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil), // 58: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),            // 59: parley.v1.AddFactor
+	(*RemoveFactor)(nil),         // 60: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),         // 61: parley.v1.ResetFactors
+	(*ListFactors)(nil),          // 62: parley.v1.ListFactors
+	(*FactorList)(nil),           // 63: parley.v1.FactorList
+	(*Factor)(nil),               // 64: parley.v1.Factor
+	(*Signup)(nil),               // 65: parley.v1.Signup
+	(*Login)(nil),                // 66: parley.v1.Login
+	(*Logout)(nil),               // 67: parley.v1.Logout
+	(*Passwd)(nil),               // 68: parley.v1.Passwd
+	(*DeleteAccount)(nil),        // 69: parley.v1.DeleteAccount
+	(*Send)(nil),                 // 70: parley.v1.Send
+	(*Void)(nil),                 // 71: parley.v1.Void
+	(*List)(nil),                 // 72: parley.v1.List
+	(*History)(nil),              // 73: parley.v1.History
+	(*Whoami)(nil),               // 74: parley.v1.Whoami
+	(*Set)(nil),                  // 75: parley.v1.Set
+	(*Search)(nil),               // 76: parley.v1.Search
+	(*Found)(nil),                // 77: parley.v1.Found
+	(*Hit)(nil),                  // 78: parley.v1.Hit
+	(*Block)(nil),                // 79: parley.v1.Block
+	(*Unblock)(nil),              // 80: parley.v1.Unblock
+	(*ListBlocked)(nil),          // 81: parley.v1.ListBlocked
+	(*CreateInvite)(nil),         // 82: parley.v1.CreateInvite
+	(*SetRole)(nil),              // 83: parley.v1.SetRole
+	(*Suspend)(nil),              // 84: parley.v1.Suspend
+	(*Resume)(nil),               // 85: parley.v1.Resume
+	(*ResetPassword)(nil),        // 86: parley.v1.ResetPassword
+	(*CleanRooms)(nil),           // 87: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),           // 88: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),         // 89: parley.v1.RevokeInvite
+	(*ListInvites)(nil),          // 90: parley.v1.ListInvites
+	(*InviteList)(nil),           // 91: parley.v1.InviteList
+	(*OpenInvite)(nil),           // 92: parley.v1.OpenInvite
+	(*ListDevices)(nil),          // 93: parley.v1.ListDevices
+	(*DeviceList)(nil),           // 94: parley.v1.DeviceList
+	(*Device)(nil),               // 95: parley.v1.Device
+	(*EndDevices)(nil),           // 96: parley.v1.EndDevices
+	(*CreateReset)(nil),          // 97: parley.v1.CreateReset
+	(*UseReset)(nil),             // 98: parley.v1.UseReset
+	(*ListAllRooms)(nil),         // 99: parley.v1.ListAllRooms
+	(*RoomList)(nil),             // 100: parley.v1.RoomList
+	(*RoomOverview)(nil),         // 101: parley.v1.RoomOverview
+	(*Where)(nil),                // 102: parley.v1.Where
+	(*ChangeRoom)(nil),           // 103: parley.v1.ChangeRoom
+	(*Edit)(nil),                 // 104: parley.v1.Edit
+	(*Unsend)(nil),               // 105: parley.v1.Unsend
+	(*MarkRead)(nil),             // 106: parley.v1.MarkRead
+	(*ListConversations)(nil),    // 107: parley.v1.ListConversations
+	(*ListRooms)(nil),            // 108: parley.v1.ListRooms
+	(*ListMembers)(nil),          // 109: parley.v1.ListMembers
+	(*Summary)(nil),              // 110: parley.v1.Summary
+	(*RoomMember)(nil),           // 111: parley.v1.RoomMember
+	(*Listing)(nil),              // 112: parley.v1.Listing
+	(*React)(nil),                // 113: parley.v1.React
+	(*Pin)(nil),                  // 114: parley.v1.Pin
+	(*Follow)(nil),               // 115: parley.v1.Follow
+	(*MarkThread)(nil),           // 116: parley.v1.MarkThread
+	(*SetProfile)(nil),           // 117: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),        // 118: parley.v1.ConfigureRoom
+	(*SetRoomOption)(nil),        // 119: parley.v1.SetRoomOption
+	(*SetChoice)(nil),            // 120: parley.v1.SetChoice
+	(*ListChoices)(nil),          // 121: parley.v1.ListChoices
+	(*ChoiceList)(nil),           // 122: parley.v1.ChoiceList
+	(*Choice)(nil),               // 123: parley.v1.Choice
+	(*ListMessages)(nil),         // 124: parley.v1.ListMessages
+	(*ListPeople)(nil),           // 125: parley.v1.ListPeople
+	(*People)(nil),               // 126: parley.v1.People
+	(*Person)(nil),               // 127: parley.v1.Person
+	(*Typing)(nil),               // 128: parley.v1.Typing
+	(*Typist)(nil),               // 129: parley.v1.Typist
+	(*Activity)(nil),             // 130: parley.v1.Activity
+	(*Reaction)(nil),             // 131: parley.v1.Reaction
+	(*ActivityChange)(nil),       // 132: parley.v1.ActivityChange
+	(*Attach)(nil),               // 133: parley.v1.Attach
+	(*Ack)(nil),                  // 134: parley.v1.Ack
+	(*Detach)(nil),               // 135: parley.v1.Detach
+	(*ServerFrame)(nil),          // 136: parley.v1.ServerFrame
+	(*ServerHello)(nil),          // 137: parley.v1.ServerHello
+	(*Ancestor)(nil),             // 138: parley.v1.Ancestor
+	(*Member)(nil),               // 139: parley.v1.Member
+	(*Policy)(nil),               // 140: parley.v1.Policy
+	(*Reply)(nil),                // 141: parley.v1.Reply
+	(*Result)(nil),               // 142: parley.v1.Result
+	(*Page)(nil),                 // 143: parley.v1.Page
+	(*Thread)(nil),               // 144: parley.v1.Thread
+	(*Identity)(nil),             // 145: parley.v1.Identity
+	(*Message)(nil),              // 146: parley.v1.Message
+	(*Event)(nil),                // 147: parley.v1.Event
+	(*Attached)(nil),             // 148: parley.v1.Attached
+	(*Push)(nil),                 // 149: parley.v1.Push
+	(*Closing)(nil),              // 150: parley.v1.Closing
+	(*StatusRequest)(nil),        // 151: parley.v1.StatusRequest
+	(*StatusReply)(nil),          // 152: parley.v1.StatusReply
+	(*DomainStatus)(nil),         // 153: parley.v1.DomainStatus
+	(*OldName)(nil),              // 154: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),  // 155: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),    // 156: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),            // 157: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),    // 158: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),       // 159: parley.v1.RollbackReport
+	(*MemberStatus)(nil),         // 160: parley.v1.MemberStatus
+	(*BackupStatus)(nil),         // 161: parley.v1.BackupStatus
+	(*BackupRequest)(nil),        // 162: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),       // 163: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),         // 164: parley.v1.UpgradeReply
+	(*BackupPart)(nil),           // 165: parley.v1.BackupPart
+	(*BackupHead)(nil),           // 166: parley.v1.BackupHead
+	(*File)(nil),                 // 167: parley.v1.File
+	(*DropFile)(nil),             // 168: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 169: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 170: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 171: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 172: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 173: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 174: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 175: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 176: parley.v1.FilePart
+	(*FileReport)(nil),           // 177: parley.v1.FileReport
+	(*FileCount)(nil),            // 178: parley.v1.FileCount
+	(*FileStatus)(nil),           // 179: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 180: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 181: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 182: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 183: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 184: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 185: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 186: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 187: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 188: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 189: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 190: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 191: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 192: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 193: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 194: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 195: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 196: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 197: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 198: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 199: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 200: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 201: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 202: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 203: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 204: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 205: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 206: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 207: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 208: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 209: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 210: parley.v1.SetRetention
+	(*ListErased)(nil),           // 211: parley.v1.ListErased
+	(*ErasedList)(nil),           // 212: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 213: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 214: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 215: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 216: parley.v1.ListReports
+	(*ReportList)(nil),           // 217: parley.v1.ReportList
+	(*Report)(nil),               // 218: parley.v1.Report
+	(*ListActions)(nil),          // 219: parley.v1.ListActions
+	(*ActionList)(nil),           // 220: parley.v1.ActionList
+	(*Action)(nil),               // 221: parley.v1.Action
+	(*ErasureStatus)(nil),        // 222: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 223: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 224: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 225: parley.v1.ListHooks
+	(*HookList)(nil),             // 226: parley.v1.HookList
+	(*Hook)(nil),                 // 227: parley.v1.Hook
+	(*TakeHook)(nil),             // 228: parley.v1.TakeHook
+	(*Offboard)(nil),             // 229: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 230: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 231: parley.v1.Belongings
+	(*CreateBot)(nil),            // 232: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 233: parley.v1.SetBotToken
+	(*Relay)(nil),                // 234: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 235: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 236: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 237: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 238: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 239: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 240: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	17,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -20549,9 +20700,9 @@ var file_parley_proto_depIdxs = []int32{
 	28,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	22,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	23,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	127, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	175, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	232, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	129, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	177, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	234, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	31,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	34,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
 	38,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
@@ -20560,293 +20711,295 @@ var file_parley_proto_depIdxs = []int32{
 	44,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
 	41,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
 	41,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	49,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	50,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	131, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	132, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	133, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	48,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	1,   // 41: parley.v1.Call.way:type_name -> parley.v1.Way
-	63,  // 42: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	64,  // 43: parley.v1.Call.login:type_name -> parley.v1.Login
-	65,  // 44: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	66,  // 45: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	67,  // 46: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	68,  // 47: parley.v1.Call.send:type_name -> parley.v1.Send
-	69,  // 48: parley.v1.Call.void:type_name -> parley.v1.Void
-	77,  // 49: parley.v1.Call.block:type_name -> parley.v1.Block
-	78,  // 50: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	80,  // 51: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	81,  // 52: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	82,  // 53: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	83,  // 54: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	84,  // 55: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	101, // 56: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	102, // 57: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	103, // 58: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	104, // 59: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	105, // 60: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	106, // 61: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	107, // 62: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	85,  // 63: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	86,  // 64: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	70,  // 65: parley.v1.Call.list:type_name -> parley.v1.List
-	71,  // 66: parley.v1.Call.history:type_name -> parley.v1.History
-	72,  // 67: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	79,  // 68: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	73,  // 69: parley.v1.Call.set:type_name -> parley.v1.Set
-	74,  // 70: parley.v1.Call.search:type_name -> parley.v1.Search
-	87,  // 71: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	88,  // 72: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	91,  // 73: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	94,  // 74: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	95,  // 75: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	96,  // 76: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	51,  // 77: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	52,  // 78: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	53,  // 79: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	54,  // 80: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	55,  // 81: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	56,  // 82: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	57,  // 83: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	58,  // 84: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	59,  // 85: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	60,  // 86: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	32,  // 87: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	97,  // 88: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	29,  // 89: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	111, // 90: parley.v1.Call.react:type_name -> parley.v1.React
-	112, // 91: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	113, // 92: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	114, // 93: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	115, // 94: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	116, // 95: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	122, // 96: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	123, // 97: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	126, // 98: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	117, // 99: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	118, // 100: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	119, // 101: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	166, // 102: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	167, // 103: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	191, // 104: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	192, // 105: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	193, // 106: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	194, // 107: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	195, // 108: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	196, // 109: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	197, // 110: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	202, // 111: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	203, // 112: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	204, // 113: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	205, // 114: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	207, // 115: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	208, // 116: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	209, // 117: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	212, // 118: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	214, // 119: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	217, // 120: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	206, // 121: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	221, // 122: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	222, // 123: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	223, // 124: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	230, // 125: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	231, // 126: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	227, // 127: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	226, // 128: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	228, // 129: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	62,  // 130: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 131: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	76,  // 132: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	144, // 133: parley.v1.Hit.message:type_name -> parley.v1.Message
-	90,  // 134: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	93,  // 135: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	99,  // 136: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 137: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	100, // 138: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	100, // 139: parley.v1.Edit.in:type_name -> parley.v1.Where
-	100, // 140: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	100, // 141: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	100, // 142: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	100, // 143: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	108, // 144: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	109, // 145: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	100, // 146: parley.v1.React.in:type_name -> parley.v1.Where
-	100, // 147: parley.v1.Pin.in:type_name -> parley.v1.Where
-	100, // 148: parley.v1.Follow.in:type_name -> parley.v1.Where
-	100, // 149: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 150: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	100, // 151: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	100, // 152: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 153: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	121, // 154: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	6,   // 155: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	100, // 156: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	125, // 157: parley.v1.People.list:type_name -> parley.v1.Person
-	100, // 158: parley.v1.Typing.in:type_name -> parley.v1.Where
-	129, // 159: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	128, // 160: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	44,  // 161: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	135, // 162: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	146, // 163: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	147, // 164: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	139, // 165: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	148, // 166: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	137, // 167: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	138, // 168: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	136, // 169: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	7,   // 170: parley.v1.Reply.class:type_name -> parley.v1.Class
-	140, // 171: parley.v1.Reply.result:type_name -> parley.v1.Result
-	141, // 172: parley.v1.Reply.page:type_name -> parley.v1.Page
-	142, // 173: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	143, // 174: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	75,  // 175: parley.v1.Reply.found:type_name -> parley.v1.Found
-	110, // 176: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	89,  // 177: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	92,  // 178: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	33,  // 179: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	98,  // 180: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	30,  // 181: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	120, // 182: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	61,  // 183: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	124, // 184: parley.v1.Reply.people:type_name -> parley.v1.People
-	198, // 185: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	210, // 186: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	213, // 187: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	215, // 188: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	218, // 189: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	224, // 190: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	229, // 191: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	144, // 192: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 193: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	128, // 194: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	165, // 195: parley.v1.Message.files:type_name -> parley.v1.File
-	8,   // 196: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	145, // 197: parley.v1.Push.event:type_name -> parley.v1.Event
-	144, // 198: parley.v1.Push.message:type_name -> parley.v1.Message
-	108, // 199: parley.v1.Push.read:type_name -> parley.v1.Summary
-	130, // 200: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	127, // 201: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	9,   // 202: parley.v1.Closing.why:type_name -> parley.v1.Why
-	10,  // 203: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	158, // 204: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	138, // 205: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	159, // 206: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	157, // 207: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	151, // 208: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	156, // 209: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	177, // 210: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	200, // 211: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	220, // 212: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	238, // 213: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	155, // 214: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	152, // 215: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	164, // 216: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	41,  // 217: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	168, // 218: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	139, // 219: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	165, // 220: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	139, // 221: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	165, // 222: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	176, // 223: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	176, // 224: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	176, // 225: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	176, // 226: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	176, // 227: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	176, // 228: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	176, // 229: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	179, // 230: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	165, // 231: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	189, // 232: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	189, // 233: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	190, // 234: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	100, // 235: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	11,  // 236: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	190, // 237: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	199, // 238: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	11,  // 239: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	201, // 240: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	100, // 241: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	100, // 242: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	100, // 243: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	211, // 244: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	12,  // 245: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	176, // 246: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	216, // 247: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	76,  // 248: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	219, // 249: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	100, // 250: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	100, // 251: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	225, // 252: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	99,  // 253: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	225, // 254: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	90,  // 255: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	93,  // 256: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	15,  // 257: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	20,  // 258: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	173, // 259: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	13,  // 260: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	47,  // 261: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	149, // 262: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	169, // 263: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	171, // 264: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	160, // 265: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	29,  // 266: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	32,  // 267: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	88,  // 268: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	91,  // 269: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	228, // 270: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	97,  // 271: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	161, // 272: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	28,  // 273: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	22,  // 274: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	180, // 275: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	181, // 276: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	183, // 277: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	185, // 278: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	153, // 279: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	187, // 280: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	212, // 281: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	233, // 282: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	237, // 283: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	235, // 284: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	169, // 285: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	171, // 286: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	15,  // 287: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	21,  // 288: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	174, // 289: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	14,  // 290: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	134, // 291: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	150, // 292: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	170, // 293: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	172, // 294: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	163, // 295: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	30,  // 296: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	33,  // 297: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	89,  // 298: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	139, // 299: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	139, // 300: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	98,  // 301: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	162, // 302: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	139, // 303: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	19,  // 304: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	178, // 305: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	182, // 306: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	184, // 307: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	186, // 308: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	154, // 309: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	188, // 310: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	139, // 311: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	234, // 312: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	139, // 313: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	236, // 314: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	170, // 315: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	172, // 316: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	287, // [287:317] is the sub-list for method output_type
-	257, // [257:287] is the sub-list for method input_type
-	257, // [257:257] is the sub-list for extension type_name
-	257, // [257:257] is the sub-list for extension extendee
-	0,   // [0:257] is the sub-list for field type_name
+	51,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	52,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	133, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	134, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	135, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	50,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	48,  // 41: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	1,   // 42: parley.v1.Call.way:type_name -> parley.v1.Way
+	65,  // 43: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	66,  // 44: parley.v1.Call.login:type_name -> parley.v1.Login
+	67,  // 45: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	68,  // 46: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	69,  // 47: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	70,  // 48: parley.v1.Call.send:type_name -> parley.v1.Send
+	71,  // 49: parley.v1.Call.void:type_name -> parley.v1.Void
+	79,  // 50: parley.v1.Call.block:type_name -> parley.v1.Block
+	80,  // 51: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	82,  // 52: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	83,  // 53: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	84,  // 54: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	85,  // 55: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	86,  // 56: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	103, // 57: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	104, // 58: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	105, // 59: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	106, // 60: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	107, // 61: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	108, // 62: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	109, // 63: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	87,  // 64: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	88,  // 65: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	72,  // 66: parley.v1.Call.list:type_name -> parley.v1.List
+	73,  // 67: parley.v1.Call.history:type_name -> parley.v1.History
+	74,  // 68: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	81,  // 69: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	75,  // 70: parley.v1.Call.set:type_name -> parley.v1.Set
+	76,  // 71: parley.v1.Call.search:type_name -> parley.v1.Search
+	89,  // 72: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	90,  // 73: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	93,  // 74: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	96,  // 75: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	97,  // 76: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	98,  // 77: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	53,  // 78: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	54,  // 79: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	55,  // 80: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	56,  // 81: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	57,  // 82: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	58,  // 83: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	59,  // 84: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	60,  // 85: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	61,  // 86: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	62,  // 87: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	32,  // 88: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	99,  // 89: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	29,  // 90: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	113, // 91: parley.v1.Call.react:type_name -> parley.v1.React
+	114, // 92: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	115, // 93: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	116, // 94: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	117, // 95: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	118, // 96: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	124, // 97: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	125, // 98: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	128, // 99: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	119, // 100: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	120, // 101: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	121, // 102: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	168, // 103: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	169, // 104: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	193, // 105: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	194, // 106: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	195, // 107: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	196, // 108: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	197, // 109: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	198, // 110: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	199, // 111: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	204, // 112: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	205, // 113: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	206, // 114: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	207, // 115: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	209, // 116: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	210, // 117: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	211, // 118: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	214, // 119: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	216, // 120: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	219, // 121: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	208, // 122: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	223, // 123: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	224, // 124: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	225, // 125: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	232, // 126: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	233, // 127: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	229, // 128: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	228, // 129: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	230, // 130: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	64,  // 131: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 132: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	78,  // 133: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	146, // 134: parley.v1.Hit.message:type_name -> parley.v1.Message
+	92,  // 135: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	95,  // 136: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	101, // 137: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 138: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	102, // 139: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	102, // 140: parley.v1.Edit.in:type_name -> parley.v1.Where
+	102, // 141: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	102, // 142: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	102, // 143: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	102, // 144: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	110, // 145: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	111, // 146: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	102, // 147: parley.v1.React.in:type_name -> parley.v1.Where
+	102, // 148: parley.v1.Pin.in:type_name -> parley.v1.Where
+	102, // 149: parley.v1.Follow.in:type_name -> parley.v1.Where
+	102, // 150: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 151: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	102, // 152: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	102, // 153: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 154: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	123, // 155: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	6,   // 156: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	102, // 157: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	127, // 158: parley.v1.People.list:type_name -> parley.v1.Person
+	102, // 159: parley.v1.Typing.in:type_name -> parley.v1.Where
+	131, // 160: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	130, // 161: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	44,  // 162: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	137, // 163: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	148, // 164: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	149, // 165: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	141, // 166: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	150, // 167: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	49,  // 168: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	139, // 169: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	140, // 170: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	138, // 171: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	7,   // 172: parley.v1.Reply.class:type_name -> parley.v1.Class
+	142, // 173: parley.v1.Reply.result:type_name -> parley.v1.Result
+	143, // 174: parley.v1.Reply.page:type_name -> parley.v1.Page
+	144, // 175: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	145, // 176: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	77,  // 177: parley.v1.Reply.found:type_name -> parley.v1.Found
+	112, // 178: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	91,  // 179: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	94,  // 180: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	33,  // 181: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	100, // 182: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	30,  // 183: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	122, // 184: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	63,  // 185: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	126, // 186: parley.v1.Reply.people:type_name -> parley.v1.People
+	200, // 187: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	212, // 188: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	215, // 189: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	217, // 190: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	220, // 191: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	226, // 192: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	231, // 193: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	146, // 194: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 195: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	130, // 196: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	167, // 197: parley.v1.Message.files:type_name -> parley.v1.File
+	8,   // 198: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	147, // 199: parley.v1.Push.event:type_name -> parley.v1.Event
+	146, // 200: parley.v1.Push.message:type_name -> parley.v1.Message
+	110, // 201: parley.v1.Push.read:type_name -> parley.v1.Summary
+	132, // 202: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	129, // 203: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	9,   // 204: parley.v1.Closing.why:type_name -> parley.v1.Why
+	10,  // 205: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	160, // 206: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	140, // 207: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	161, // 208: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	159, // 209: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	153, // 210: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	158, // 211: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	179, // 212: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	202, // 213: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	222, // 214: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	240, // 215: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	157, // 216: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	154, // 217: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	166, // 218: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	41,  // 219: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	170, // 220: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	141, // 221: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	167, // 222: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	141, // 223: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	167, // 224: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	178, // 225: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	178, // 226: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	178, // 227: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	178, // 228: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	178, // 229: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	178, // 230: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	178, // 231: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	181, // 232: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	167, // 233: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	191, // 234: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	191, // 235: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	192, // 236: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	102, // 237: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	11,  // 238: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	192, // 239: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	201, // 240: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	11,  // 241: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	203, // 242: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	102, // 243: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	102, // 244: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	102, // 245: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	213, // 246: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	12,  // 247: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	178, // 248: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	218, // 249: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	78,  // 250: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	221, // 251: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	102, // 252: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	102, // 253: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	227, // 254: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	101, // 255: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	227, // 256: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	92,  // 257: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	95,  // 258: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	15,  // 259: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	20,  // 260: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	175, // 261: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	13,  // 262: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	47,  // 263: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	151, // 264: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	171, // 265: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	173, // 266: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	162, // 267: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	29,  // 268: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	32,  // 269: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	90,  // 270: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	93,  // 271: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	230, // 272: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	99,  // 273: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	163, // 274: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	28,  // 275: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	22,  // 276: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	182, // 277: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	183, // 278: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	185, // 279: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	187, // 280: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	155, // 281: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	189, // 282: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	214, // 283: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	235, // 284: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	239, // 285: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	237, // 286: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	171, // 287: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	173, // 288: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	15,  // 289: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	21,  // 290: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	176, // 291: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	14,  // 292: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	136, // 293: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	152, // 294: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	172, // 295: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	174, // 296: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	165, // 297: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	30,  // 298: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	33,  // 299: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	91,  // 300: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	141, // 301: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	141, // 302: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	100, // 303: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	164, // 304: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	141, // 305: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	19,  // 306: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	180, // 307: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	184, // 308: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	186, // 309: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	188, // 310: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	156, // 311: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	190, // 312: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	141, // 313: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	236, // 314: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	141, // 315: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	238, // 316: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	172, // 317: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	174, // 318: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	289, // [289:319] is the sub-list for method output_type
+	259, // [259:289] is the sub-list for method input_type
+	259, // [259:259] is the sub-list for extension type_name
+	259, // [259:259] is the sub-list for extension extendee
+	0,   // [0:259] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -20871,7 +21024,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Reserve)(nil),
 		(*PeerMessage_Relay)(nil),
 	}
-	file_parley_proto_msgTypes[37].OneofWrappers = []any{
+	file_parley_proto_msgTypes[39].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -20967,7 +21120,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      13,
-			NumMessages:   226,
+			NumMessages:   228,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -299,6 +299,9 @@ func decodeRaftMark(w *RaftMark) (m raft.Mark, err error) {
 
 func encodePresence(p *replica.Presence) *Presence {
 	w := &Presence{Items: make([]*HeardItem, 0, len(p.Items)), Level: uint32(p.Level), Now: p.Now}
+	for _, id := range p.Lost {
+		w.Lost = append(w.Lost, uint64(id))
+	}
 	for _, it := range p.Items {
 		w.Items = append(w.Items, &HeardItem{
 			Device: clone(it.Device[:]), Epoch: it.Epoch, Cursor: it.Cursor, Marks: encodeMarks(it.Marks),
@@ -311,7 +314,13 @@ func decodePresence(w *Presence) (*replica.Presence, error) {
 	if err := atMost("presence items", len(w.GetItems()), MaxHeard); err != nil {
 		return nil, err
 	}
+	if err := atMost("lost members", len(w.GetLost()), raft.MaxServers); err != nil {
+		return nil, err
+	}
 	p := &replica.Presence{Items: make([]chat.HeardItem, len(w.GetItems())), Level: Level(w.GetLevel()), Now: w.GetNow()}
+	for _, id := range w.GetLost() {
+		p.Lost = append(p.Lost, raft.ID(id))
+	}
 	for i, it := range w.GetItems() {
 		to := &p.Items[i]
 		to.Epoch, to.Cursor = it.GetEpoch(), it.GetCursor()

@@ -33,6 +33,8 @@ func (r *reader) serverFrame(f *ServerFrame) {
 			f.Replies = append(f.Replies, r.reply())
 		case 5<<3 | block:
 			f.Closings = append(f.Closings, rare(r, &Closing{}))
+		case 6<<3 | block:
+			f.Beat = once(r, f.Beat, &Beat{})
 		default:
 			r.odd = true
 		}

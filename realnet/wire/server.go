@@ -355,6 +355,7 @@ func checkPush(w *Push) error {
 func EncodeClosing(c *replica.Closing) *Closing {
 	return &Closing{
 		Sub: c.Sub, Why: Why(c.Why), By: c.By, Epoch: c.Pos.Epoch, Index: uint64(c.Pos.Index), WentBack: c.WentBack,
+		Moved: c.Moved,
 	}
 }
 
@@ -365,6 +366,7 @@ func DecodeClosing(w *Closing) (replica.Closing, error) {
 	}
 	c := replica.Closing{
 		Sub: w.GetSub(), Why: replica.Why(w.GetWhy()), By: w.GetBy(), Pos: pos(w.GetEpoch(), w.GetIndex()), WentBack: w.GetWentBack(),
+		Moved: w.GetMoved(),
 	}
 	return c, text("label", c.By)
 }

@@ -52,6 +52,7 @@ var peerMessages = []replica.PeerMessage{
 		{Device: chat.DeviceID{1}, Epoch: 2, Cursor: 3, Marks: []chat.Mark{{Conversation: 4, Seq: 5}}},
 		{Device: chat.DeviceID{2}},
 	}}},
+	{From: 1, To: 2, Presence: &replica.Presence{Items: []chat.HeardItem{}, Lost: []raft.ID{3, 5}}},
 	{From: 1, To: 2, Chunk: &replica.Chunk{Snapshot: replica.Snapshot{Mark: aMark, Digest: row.Digest{1, 1 << 63}, Whole: hash, Size: 10}, Offset: 6, Data: []byte("tail"), Term: 9}},
 	{From: 2, To: 1, ChunkAck: &replica.ChunkAck{Mark: aMark, Whole: hash, Next: 10, Done: true, By: 3}},
 	{From: 2, To: 3, Digests: &replica.Digests{Index: 1024, Answer: true, Of: []replica.VoterDigest{

@@ -31,6 +31,9 @@ func (w *writer) serverFrame(f *ServerFrame) {
 	for _, m := range f.Closings {
 		w.rare(5, m)
 	}
+	if f.Beat != nil {
+		w.rare(6, f.Beat)
+	}
 }
 
 func (w *writer) clientFrame(f *ClientFrame) {
@@ -49,7 +52,7 @@ func (w *writer) clientFrame(f *ClientFrame) {
 	for _, m := range f.Detaches {
 		w.rare(5, m)
 	}
-	w.odd = w.odd || f.Screen != nil
+	w.odd = w.odd || f.Screen != nil || f.Beats != nil
 }
 
 func (w *writer) peerFrame(f *PeerFrame) {

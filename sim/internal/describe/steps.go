@@ -46,6 +46,8 @@ func Input(in replica.Input) string {
 		return fmt.Sprintf("acknowledges up to %d", in.N)
 	case replica.Resign:
 		return "is asked to resign"
+	case replica.Drain:
+		return "is asked to drain"
 	case replica.Detach:
 		return "a feed is given up"
 	case replica.Hangup:

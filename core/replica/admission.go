@@ -1,0 +1,49 @@
+package replica
+
+import "time"
+
+// When a server fails, all its clients come to the others, and a handshake takes as long as twenty deliveries.
+// Two rules spread that work. The shell measures what they need, and does the waiting.
+
+// Pressure is how busy a server is at one moment.
+type Pressure struct {
+	Sessions   int
+	Runnable   int // goroutines that wait for a processor
+	Processors int
+	Queued     int // inputs of clients that wait for the replica
+}
+
+const (
+	acceptCrowd  = 200 // sessions. With fewer, no connection waits
+	busyRunnable = 4   // for each processor
+	busyQueued   = 32
+	acceptAgain  = 500 * time.Microsecond
+
+	// Those behind a connection wait too. If they wait for over a second, they give up and queue again, and their
+	// abandoned connections still take a turn. So even a busy server must accept them as fast as they return.
+	acceptWithin = 2 * time.Millisecond
+)
+
+// AcceptPause lets the work of connected clients go before a new connection, which has waited so long at the head of
+// the queue. The shell pauses, measures and asks again, until the answer is 0.
+func AcceptPause(p Pressure, waited time.Duration) time.Duration {
+	busy := p.Runnable > busyRunnable*p.Processors || p.Queued >= busyQueued
+	if p.Sessions < acceptCrowd || !busy || waited >= acceptWithin {
+		return 0
+	}
+	return min(acceptAgain, acceptWithin-waited)
+}
+
+const (
+	returnPerFeed = 2 * time.Millisecond
+	returnCrowd   = 700 // feeds. Further ones count twice, because the other servers are as busy with their own
+	returnStep    = 100 * time.Millisecond
+	returnWithin  = 10 * time.Second
+)
+
+// ReturnWindow is the time over which clients that nobody looks at spread their return, if a server with so many feeds
+// fails. The server tells them beforehand. The window grows in steps, so that it seldom has to.
+func ReturnWindow(feeds int) time.Duration {
+	window := time.Duration(feeds+max(0, feeds-returnCrowd)) * returnPerFeed
+	return min(window.Truncate(returnStep), returnWithin)
+}
