@@ -60,7 +60,7 @@
 //
 // Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
 //
-//	session.go session_stream.go outbox.go screen.go
+//	session.go session_stream.go outbox.go screen.go beats.go
 //
 // Signing in: checks passwords, second factors and company sign-in outside the loop, and logs wrong guesses.
 //

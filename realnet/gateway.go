@@ -9,9 +9,11 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"runtime/metrics"
 	"sync"
 	"time"
 
+	"parley/core/replica"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/pages"
@@ -92,7 +94,11 @@ func (g *Gateway) Secret(purpose string) []byte {
 }
 
 // Ready says whether this server has applied all that was acknowledged before the call. That needs a majority.
+// A server that moves its clients away before a stop is not ready.
 func (g *Gateway) Ready(ctx context.Context) bool {
+	if g.server.draining.Load() {
+		return false
+	}
 	answer := make(chan bool, 1)
 	g.server.probe(func(current bool) { answer <- current })
 	select {
@@ -134,23 +140,23 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 	return &GatewayConn{spiller, c, spiller}, nil
 }
 
-// A handshake takes as long as twenty deliveries, and when a server fails, all its pages come to the others at once. So while a server
-// has a crowd and is busy, it takes a new connection only every acceptEvery. The others wait in the kernel.
-const (
-	acceptCrowd = 1000 // sessions
-	acceptEvery = 8 * time.Millisecond
-	busyAbove   = 100 * time.Microsecond // a server is busy if runtime.Gosched takes longer: other goroutines were waiting to run
-)
-
-// giveWay lets those who are connected go before a new connection.
+// giveWay lets those who are connected go before a new connection. Further ones wait in the kernel meanwhile.
 func (g *Gateway) giveWay() {
-	if g.server.sessions.Load() < acceptCrowd {
-		return
+	for begin := time.Now(); ; {
+		pause := replica.AcceptPause(g.server.pressure(), time.Since(begin))
+		if pause == 0 {
+			return
+		}
+		time.Sleep(pause)
 	}
-	begin := time.Now()
-	runtime.Gosched()
-	if waited := time.Since(begin); waited > busyAbove || g.writers.busy() {
-		time.Sleep(acceptEvery - waited)
+}
+
+func (s *Server) pressure() replica.Pressure {
+	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+	metrics.Read(runnable)
+	return replica.Pressure{
+		Sessions: int(s.sessions.Load()), Queued: len(s.clients),
+		Runnable: int(runnable[0].Value.Uint64()), Processors: runtime.GOMAXPROCS(0),
 	}
 }
 

@@ -168,7 +168,7 @@ func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 	s.conn.Spill(true)
 	defer s.conn.Spill(false)
 	s.deliver = func(f *wire.ServerFrame) error {
-		if f.Hello == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
+		if f.Hello == nil && f.Beat == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
 			return nil // its only reply has gone on to the leader
 		}
 		return deliver(f)

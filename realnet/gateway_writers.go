@@ -45,12 +45,6 @@ func (w *frameWriters) next() *GatewaySession {
 	return s
 }
 
-func (w *frameWriters) busy() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.queue) > 0
-}
-
 func (w *frameWriters) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

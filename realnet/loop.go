@@ -21,6 +21,7 @@ type happening struct {
 	calls []replica.Call // of one frame; those that stand together become one Calls …
 	keep  []keptSecret   // … and the passwords that came with them
 	join  *chatSession   // a session begins
+	beats *beatsAsked
 	ask   chan<- *wire.StatusReply
 	// Somebody in this process asks, without a session; there is room for the answer.
 	question *replica.Call
@@ -67,8 +68,12 @@ func (t *takenList) take() []replica.Taken {
 	return list
 }
 
-// stopLimit is how long a resigning replica may take to hand over.
-const stopLimit = 5 * time.Second
+// stopLimit is how long a resigning replica may take to hand over. One that drains has drainLimit for both.
+// With stopGrace, that leaves Docker's 10 s time to spare.
+const (
+	stopLimit  = 5 * time.Second
+	drainLimit = replica.DrainWithin + time.Second
+)
 
 // loop owns the replica: nobody else touches the machine, or what is here.
 type loop struct {
@@ -90,6 +95,7 @@ type loop struct {
 	asked     []chan<- *wire.StatusReply
 	touched   []*chatSession // have something to send
 
+	beats       beats
 	waits       loopWaits
 	saveTimes   durations
 	guesses     guessLog
@@ -162,7 +168,12 @@ func (l *loop) run(ctx context.Context) error {
 			l.log.Info("stopping: handing over", "reason", context.Cause(ctx))
 			stopping, timeUp = nil, time.After(stopLimit)
 			l.flushCalls()
-			l.step(replica.Resign{})
+			l.step(replica.Drain{})
+			if l.machine.Draining() {
+				l.log.Info("stopping: moving clients to the other servers", "feeds", l.machine.Status().Feeds)
+				l.draining.Store(true)
+				timeUp = time.After(drainLimit)
+			}
 		case err := <-l.fatal:
 			return err
 		case <-l.aborted.Done():
@@ -218,6 +229,8 @@ func (l *loop) take(h happening) {
 	case h.join != nil:
 		l.conns[h.join.conn] = h.join
 		h.join.helloAgain()
+	case h.beats != nil:
+		l.startBeats(h.beats)
 	case h.ask != nil:
 		l.asked = append(l.asked, h.ask)
 	case h.question != nil:
@@ -373,6 +386,7 @@ func (l *loop) finish() error {
 			l.step(in)
 		}
 	}
+	l.sendBeats()
 	l.noteLeaderless()
 	if len(l.asked) > 0 {
 		status := l.status()
@@ -412,6 +426,9 @@ func (l *loop) wake() time.Duration {
 	wake := max(l.machine.Deadline(), l.graceUntil) - l.now()
 	if len(l.calls.list) > 0 {
 		wake = min(wake, l.patience())
+	}
+	if l.beats.due != 0 {
+		wake = min(wake, l.beats.due-l.now())
 	}
 	return wake
 }

@@ -132,6 +132,7 @@ type Server struct {
 	started  time.Time // the origin of the monotonic time the machine is given
 
 	hasPasskeys atomic.Bool // some account has one
+	draining    atomic.Bool // see replica.Machine.Draining
 
 	listener      net.Listener
 	grpc          *grpc.Server
@@ -269,6 +270,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
+		cfg.TrackLost, cfg.CountQueued, cfg.ShortDelay = true, true, cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
 		cfg.CompareRenewals = true
 		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0

@@ -56,6 +56,7 @@ type chatSession struct {
 	secrets map[uint64]wire.Secrets
 	touched bool   // the outbox has something new
 	group   uint64 // of gathered: the last one with a call of this session
+	beats   sessionBeats
 
 	membersTold *raft.Members // nil: the client wants one hello only
 	levelTold   uint32        // the feature level in force at the last hello
@@ -274,6 +275,10 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 	if f.GetScreen() != nil {
 		c.screen.shows.Store(f.GetScreen())
 	}
+	if w := f.GetBeats(); w != nil {
+		c.socket.keepPace(c.ctx, 1)
+		c.server.said(happening{beats: &beatsAsked{c.conn, time.Duration(w.GetEveryMs()) * time.Millisecond}})
+	}
 	for _, w := range f.GetDetaches() {
 		c.server.said(happening{input: replica.Detach{Conn: c.conn, Sub: w.GetSub()}})
 	}
@@ -347,6 +352,7 @@ func (c *chatSession) send() {
 func (c *chatSession) flush() {
 	if c.touched = false; c.out.takeUrgent() {
 		c.screen.stopWaiting()
+		c.beats.quiet = 0
 		c.send()
 	}
 }

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -83,14 +84,28 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		if len(f.GetAttached()) > 0 {
 			defer tellServers()
 		}
+		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) {
+			return p.sendAway(f)
+		}
 		if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
 			return err
 		}
 		return errors.New("this device was signed out")
 	}))
-	_ = p.write(object{"error": context.Cause(ctx).Error()})
+	if why := context.Cause(ctx); !errors.Is(why, errMoved) {
+		_ = p.write(object{"error": why.Error()})
+	}
 	_ = ws.CloseNow()
 	running.Wait()
+}
+
+var errMoved = errors.New("the page is to go to another server")
+
+// sendAway writes a page's last frame before a planned stop. It gives no reason: a page of any version would then
+// search, which costs more than its standby. The beat tells a hidden page not to wait, because its turn has come.
+func (p *relay) sendAway(f *wire.ServerFrame) error {
+	last := &wire.ServerFrame{Hello: f.Hello, Attached: f.Attached, Pushes: f.Pushes, Replies: f.Replies, Beat: &wire.Beat{}}
+	return cmp.Or(p.writeFrame(last), errMoved)
 }
 
 func isEndedByOthers(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_DEVICE_CLOSED }

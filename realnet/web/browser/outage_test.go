@@ -73,13 +73,14 @@ func (o *outage) awaitFeeds(n int) {
 	realnettest.Until(o.t, fmt.Sprint(n, " connected pages"), func() bool { return o.feeds(1)+o.feeds(2)+o.feeds(3) == n })
 }
 
-// probeAnswered waits until the page has asked whether its server works, and has got a frame.
+// probeAnswered has the page ask whether its server works, and waits until it has got a frame.
 const probeAnswered = `await new Promise((resolve) => {
 	const { send } = WebSocket.prototype;
 	WebSocket.prototype.send = function (text) {
 		if (text.includes('whoami')) this.addEventListener('message', () => resolve(true));
 		send.call(this, text);
 	};
+	dispatchEvent(new Event('online'));
 })`
 
 // talk has Ada say something, and waits until both pages show all that was said, once.

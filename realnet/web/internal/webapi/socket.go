@@ -224,6 +224,9 @@ func (s *botSocket) subscribe() (attached bool, err error) {
 		for i := 0; err == nil && i < len(f.GetPushes()); i++ {
 			err = s.take(f.Pushes[i])
 		}
+		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) { // this server grants no more feeds
+			return attached, cmp.Or(err, errNoFeed)
+		}
 		if len(f.GetClosings()) > 0 {
 			break
 		}

@@ -4,9 +4,21 @@
 /** @import { Watch } from './failover.js' */
 import { base64, utf8 } from '../lib/bytes.js';
 import { emit, knowsLevel7, position, sleep, state } from '../lib/state.js';
-import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
+import {
+  VISIBLE_BEAT_MS,
+  beatHeard,
+  heard,
+  isSignedOut,
+  newWatch,
+  opened,
+  probeAnswered,
+  returnDelay,
+  wantBeats,
+  watchDue,
+  watchStep,
+} from './failover.js';
 import { Refusal, explain } from './refusals.js';
-import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
+import { NO_ANSWER, chosenServer, findServer, learnServers, pickStandby, takeStandby } from './servers.js';
 
 export { isSignedOut };
 export { request } from './servers.js';
@@ -52,8 +64,6 @@ const ACTION_MS = 3000;
 // costs a server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
-// A hidden page that has lost its socket comes back within this time, so that those which people look at come first.
-const HIDDEN_RETURN_MS = 4000;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
@@ -96,6 +106,9 @@ let search = null;
 // the last server was silent or of no use, so the others are asked first
 let leaving = false;
 let own = ''; // the address of the socket's server alone. The socket may lead there through a name that all share
+let ownID = 0; // of that server
+/** @type {WebSocket | null} to the standby that is being asked about it */
+let inquiry = null;
 let lastID = 0;
 // the last event, the last one that was acknowledged, and the position at which the feed was attached
 let feed = { n: 0, acked: 0, since: 0 };
@@ -114,16 +127,22 @@ function takeEarlySocket(url) {
   return early?.url === url && early.readyState <= WebSocket.OPEN ? early : void early?.close();
 }
 
-// connect opens a socket to the server that has last answered a search.
-export function connect() {
+/** @param {string} address */
+const socketURL = (address) => `${address.replace('http', 'ws')}/api/socket?device=${state.device}`;
+
+/**
+ * connect opens a socket to the server that has last answered a search.
+ * @param {WebSocket} [open] one that leads there already
+ */
+export function connect(open) {
   const { address, tripMs } = chosenServer();
   const mine = newWatch(performance.now(), tripMs, watch);
   watch = mine;
   own = address;
   leaving = true; // until the feed is attached
-  const url = `${address.replace('http', 'ws')}/api/socket?device=${state.device}`;
+  const url = socketURL(address);
   const early = takeEarlySocket(url);
-  socket = early ?? new WebSocket(url);
+  socket = open ?? early ?? new WebSocket(url);
   state.connection = crypto.randomUUID();
   const begin = (socket.onopen = () => {
     opened(mine, performance.now());
@@ -133,17 +152,57 @@ export function connect() {
   socket.onmessage = (event) => {
     heard(mine, performance.now());
     endSearch();
+    endInquiry();
     receive(JSON.parse(event.data));
     keepWatch();
   };
   socket.onclose = () => {
     const worked = state.online;
     drop();
-    const delayMs = 50 + (document.hidden ? HIDDEN_RETURN_MS : 100) * Math.random();
-    if (worked) after(delayMs, () => over || search || socket || (takeStandby(own) ? connect() : reconnect()));
+    const delayMs = returnDelay(mine, !document.hidden, Math.random());
+    if (worked) after(delayMs, turnToStandby);
   };
-  if (early && early.readyState === WebSocket.OPEN) begin();
+  if (socket.readyState === WebSocket.OPEN) begin();
   keepWatch();
+}
+
+function turnToStandby() {
+  if (over || search || socket) return;
+  if (takeStandby(pickStandby(own))) connect();
+  else reconnect();
+}
+
+// inquire opens a second socket, on which a standby tells which servers are lost. If the page's is, it stays there.
+function inquire() {
+  const address = pickStandby(own);
+  if (!address) return;
+  const second = (inquiry = new WebSocket(socketURL(address)));
+  /** @type {Hello | undefined} */
+  let hello;
+  second.onopen = () => second.send(JSON.stringify({ beats: { everyMs: VISIBLE_BEAT_MS } }));
+  second.onmessage = (event) => {
+    /** @type {Frame} */
+    const frame = JSON.parse(event.data);
+    hello = frame.hello ?? hello;
+    if (hello?.epoch !== state.hello.epoch || !frame.beat?.lost.includes(ownID)) return;
+    inquiry = null;
+    drop(NO_ANSWER);
+    takeStandby(address);
+    connect(second);
+    receive({ hello });
+  };
+}
+
+function endInquiry() {
+  if (!inquiry) return;
+  inquiry.onopen = inquiry.onmessage = null;
+  inquiry.close();
+  inquiry = null;
+}
+
+function askForBeats() {
+  const everyMs = state.online && watch && wantBeats(watch, !document.hidden);
+  if (everyMs) send({ beats: { everyMs } });
 }
 
 /** @param {number} ms @param {() => unknown} action */
@@ -165,6 +224,7 @@ function keepWatch() {
 function checkSocket() {
   const step = watch && watchStep(watch, performance.now());
   if (step === 'probe') send({ calls: [{ whoami: {}, id: PROBE }] });
+  if (step === 'ask') inquire();
   if (step === 'search') reconnect();
   if (step === 'leave') abandon(NO_ANSWER);
   keepWatch();
@@ -202,6 +262,7 @@ function drop(why = 'The connection is lost.') {
     socket.close();
   }
   socket = held = null;
+  endInquiry();
   forgetAhead();
   state.online = false;
   for (const { answer } of calls.values()) answer(LOST);
@@ -229,6 +290,7 @@ function end(code, by) {
 
 // check is for a page that wakes up: its socket may be dead without having closed.
 export function check() {
+  askForBeats();
   if (!socket) reconnect();
   else if (watch?.phase === 'well') checkSocket();
 }
@@ -305,7 +367,7 @@ export function send(frame) {
 }
 
 /** @param {Frame} frame */
-function receive({ error, hello, servers, address, attached = [], pushes = [], replies = [], closings = [] }) {
+function receive({ error, hello, beat, servers, address, attached = [], pushes = [], replies = [], closings = [] }) {
   if (error) return drop(`The connection has ended: ${error}.`);
   if (hello && hello.epoch !== state.hello.epoch) {
     // nothing on the screen can be relied on
@@ -320,6 +382,8 @@ function receive({ error, hello, servers, address, attached = [], pushes = [], r
   if (state.hello.policy.editAlways !== was.policy.editAlways && state.open) emit('changed', state.open);
   if (servers) learnServers(servers);
   own = address || own;
+  ownID = hello?.id ?? ownID;
+  if (beat && watch) beatHeard(watch, performance.now(), beat, calls.size > 0);
   held?.push({ attached: attached.splice(0), pushes: pushes.splice(0), closings: closings.splice(0) });
   for (const { index, check } of [...attached, ...pushes, ...replies]) {
     if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
@@ -330,6 +394,7 @@ function receive({ error, hello, servers, address, attached = [], pushes = [], r
     leaving = false;
     state.online = true;
     state.firstIndex ||= feed.since;
+    askForBeats();
     emit('online');
   }
   takePushes(pushes);

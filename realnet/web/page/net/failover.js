@@ -7,6 +7,9 @@
 
 // ---- Watching the socket. A silent server is only suspected at first: the socket stays open during the
 // search for another one.
+//
+// A server after version 0.4 sends beats, which replace most probes. When one is late, the page asks a standby whether
+// the cluster has lost that server. So it leaves a frozen server early, but not a healthy one behind a slow line.
 
 const BUSY_MS = 400; // a server that has an open call, and says nothing for so long, gets a probe
 const VISIBLE_MS = 2000; // between probes otherwise
@@ -15,6 +18,10 @@ const PATIENCE_MS = 1200; // beyond the round trip. A server without a majority 
 const OPENING_TRIPS = 4; // DNS, TCP, TLS and HTTP
 const MAX_TRIP_MS = 2000;
 const MAX_STRIKES = 4;
+export const VISIBLE_BEAT_MS = 700;
+const HIDDEN_BEAT_MS = 4900;
+const LATE_MS = 500; // beyond the round trip
+const HIDDEN_RETURN_MS = 4000; // for a server that sends no beats
 
 /** @typedef {ReturnType<typeof newWatch>} Watch */
 
@@ -37,6 +44,10 @@ export function newWatch(now, tripMs, last) {
     asked: now, // when the last probe left
     tripMs: Math.min(tripMs, MAX_TRIP_MS),
     strikes,
+    wantedMs: 0, // between beats, as the page has asked
+    beatMs: 0, // the same, once the server has sent one
+    inquired: false, // a standby was asked about this silence
+    returnMs: HIDDEN_RETURN_MS,
   };
 }
 
@@ -58,8 +69,59 @@ export function opened(watch, now) {
  */
 export function heard(watch, now) {
   watch.heard = now;
+  watch.inquired = false;
   if (watch.phase === 'suspected') enter(watch, 'probed', now);
 }
+
+/**
+ * wantBeats gives the time between beats that the page is to ask for; 0: it has done so.
+ * @param {Watch} watch @param {boolean} visible
+ */
+export function wantBeats(watch, visible) {
+  const everyMs = visible ? VISIBLE_BEAT_MS : HIDDEN_BEAT_MS;
+  if (everyMs === watch.wantedMs) return 0;
+  watch.wantedMs = everyMs;
+  watch.beatMs = 0;
+  return everyMs;
+}
+
+/**
+ * beatHeard follows heard, for a frame with a beat. One that is current does for a probe.
+ * @param {Watch} watch
+ * @param {number} now
+ * @param {{current: boolean, returnMs: number}} beat
+ * @param {boolean} busy a call is open
+ */
+export function beatHeard(watch, now, { current, returnMs }, busy) {
+  watch.beatMs = watch.wantedMs;
+  watch.returnMs = returnMs;
+  if (!current || watch.phase !== 'well') return;
+  if (!busy) watch.strikes = 0;
+  watch.since = now;
+}
+
+/** lateAt is when a silence becomes worth asking a standby about. @param {Watch} watch */
+function lateAt(watch) {
+  if (!watch.beatMs || watch.inquired) return Infinity;
+  return watch.heard + watch.beatMs + stretched(watch, LATE_MS + watch.tripMs);
+}
+
+/** @param {Watch} watch @param {number} ms */
+const stretched = (watch, ms) => ms * 2 ** watch.strikes;
+
+/** @param {Watch} watch @param {number} trips */
+const patience = (watch, trips) => stretched(watch, PATIENCE_MS + trips * watch.tripMs);
+
+/** suspectAt is when a probe has waited too long. @param {Watch} watch */
+const suspectAt = (watch) => Math.max(watch.since, watch.heard) + patience(watch, 1);
+
+/**
+ * returnDelay is how long a page waits after its server has closed a working socket.
+ * Hidden pages spread over the time that the server has named, and leave its beginning to those that people look at.
+ * @param {Watch} watch @param {boolean} visible @param {number} chance from 0 to below 1
+ */
+export const returnDelay = (watch, visible, chance) =>
+  50 + (visible ? 100 * chance : watch.returnMs * (0.2 + 0.8 * chance));
 
 /**
  * probeAnswered says whether the server is of use.
@@ -78,19 +140,23 @@ export function probeAnswered(watch, now, code, busy) {
  * @param {{busySince: number, visible: boolean}} page busySince: of the oldest open call, or Infinity
  */
 export function watchDue(watch, { busySince, visible }) {
-  const patience = (/** @type {number} */ trips) => (PATIENCE_MS + trips * watch.tripMs) * 2 ** watch.strikes;
-  if (watch.phase === 'opening') return watch.since + patience(OPENING_TRIPS);
-  if (watch.phase === 'probed') return Math.max(watch.since, watch.heard) + patience(1);
-  if (watch.phase === 'suspected') return watch.since + patience(2);
-  return Math.min(watch.since + (visible ? VISIBLE_MS : HIDDEN_MS), Math.max(busySince, watch.heard) + BUSY_MS);
+  if (watch.phase === 'opening') return watch.since + patience(watch, OPENING_TRIPS);
+  if (watch.phase === 'probed') return Math.min(suspectAt(watch), lateAt(watch));
+  if (watch.phase === 'suspected') return watch.since + patience(watch, 2);
+  const probeAt = watch.since + (visible ? VISIBLE_MS : HIDDEN_MS);
+  return Math.min(probeAt, Math.max(busySince, watch.heard) + BUSY_MS, lateAt(watch));
 }
 
 /**
- * watchStep says what is due: to send a probe, to search for another server, or to give the socket up.
+ * watchStep says what is due: to send a probe, to ask a standby, to search for another server, or to give the socket up.
  * @param {Watch} watch @param {number} now
  */
 export function watchStep(watch, now) {
   if (watch.phase === 'suspected') return 'leave';
+  if (watch.phase === 'probed' && lateAt(watch) <= suspectAt(watch)) {
+    watch.inquired = true;
+    return 'ask';
+  }
   if (watch.phase !== 'well') {
     enter(watch, 'suspected', now);
     return 'search';

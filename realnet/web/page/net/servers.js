@@ -306,9 +306,11 @@ export async function request(method, path, body) {
   return (await exchangeTwice(method, path, body)).answer;
 }
 
-/** takeStandby chooses another server without a search, and says whether there is one. @param {string} failed */
-export function takeStandby(failed) {
-  const address = standby(recall(), failed, Math.random());
+/** pickStandby gives another server without a search, if there is one. @param {string} failed */
+export const pickStandby = (failed) => standby(recall(), failed, Math.random());
+
+/** takeStandby sends later requests to a standby, and says whether there is one. @param {string | undefined} address */
+export function takeStandby(address) {
   if (address) current = { ...current, address };
   return Boolean(address);
 }
