@@ -65,6 +65,9 @@ type Config struct {
 	TrackLost   bool          // the replica notes which members are lost, and is more patient without a spare: see lost.go
 	ShortDelay  time.Duration // without a spare, effects wait only so long; 0: as long as with one
 	CountQueued bool          // only room events that are still in a reader's queue hurry its acknowledgement
+
+	DrainAbove int           // feeds that the other servers take at once, so that Drain is Resign; 0: 32
+	DrainEvery time.Duration // Drain moves a connection so often, or faster to end in time; 0: 4 ms
 }
 
 func (c Config) withDefaults() Config {
@@ -87,6 +90,8 @@ func (c Config) withDefaults() Config {
 	c.FileWait = cmp.Or(c.FileWait, 24*time.Hour)
 	c.FileCache = cmp.Or(c.FileCache, 1<<30)
 	c.PurgeAfter = cmp.Or(c.PurgeAfter, 2*time.Minute)
+	c.DrainAbove = cmp.Or(c.DrainAbove, 32)
+	c.DrainEvery = cmp.Or(c.DrainEvery, 4*time.Millisecond)
 	c.Raft.Base = cmp.Or(c.Raft.Base, 200*time.Millisecond)
 	return c
 }

@@ -13,11 +13,6 @@ import (
 // DrainWithin is how long a replica takes at most from Drain until it resigns.
 const DrainWithin = 5 * time.Second
 
-const (
-	drainAbove = 32                   // feeds. The other servers take so many at once
-	drainEvery = 4 * time.Millisecond // for each connection, if there is time
-)
-
 // draining is the schedule by which connections are sent away.
 type draining struct {
 	every time.Duration // 0: there was no Drain, or it led to Resign at once
@@ -30,10 +25,11 @@ func (m *Machine) Draining() bool { return m.draining.every != 0 }
 func (m *Machine) drain(now time.Duration, out *Output) {
 	switch {
 	case m.resigning || m.Draining():
-	case len(m.feeds.subs) <= drainAbove || m.role.Leader == 0 || !m.othersSuffice():
+	case len(m.feeds.subs) <= m.cfg.DrainAbove || m.role.Leader == 0 || !m.othersSuffice():
 		m.resign(now, out)
 	default:
-		m.draining = draining{every: min(drainEvery, DrainWithin/time.Duration(len(m.feeds.byConn))), next: now}
+		inTime := DrainWithin / time.Duration(len(m.feeds.byConn))
+		m.draining = draining{every: min(m.cfg.DrainEvery, inTime), next: now}
 		m.stepRaft(now, raft.Transfer{}, out) // while the others still have time for an election
 	}
 }
