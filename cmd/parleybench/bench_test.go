@@ -202,6 +202,8 @@ func TestFlags(t *testing.T) {
 		"--connections 1,x", "--connections 1,2 --rate 1,2", "--start 1,3 --keep x", "--size 1", "--busy 3 --watch",
 		"--mix list --watch", "--start 3 --failover 1 --handover 1", "--files upload", "--start 3 --files all", "--start 3 --files upload --json",
 		"--push channel", "--start 3 --push all", "--start 3 --push channel --files upload",
+		"--start 3 --fault kill", "people --fault burn", "people --fault kill,", "people --fault kill --no-kill",
+		"people --terminals", "people --fault stop --terminals",
 		"people --start 5", "people --start 3,5", "people --people 500,3", "--start 3 --rate 1 --import 0,100",
 		"--erase room", "--start 3 --rate 1 --erase room", "--start 3 --rate 1 --messages 1 --erase all", "--start 1 --rate 1 --retention 1500ms",
 		"--start 1 --rate 1 --retention 1s --purge-after 0s", "--start 1 --rate 1 --retention 1s --messages 1 --erase room",

@@ -40,7 +40,7 @@ func startCluster(o *options) (_ *cluster, err error) {
 		}
 	}()
 	var addresses []string
-	if addresses, c.release, err = loopback.Reserve(2 * o.start); err != nil {
+	if addresses, c.release, err = loopback.Reserve(3 * o.start); err != nil {
 		return nil, err
 	}
 	var members []realnet.Member
@@ -67,6 +67,9 @@ func startCluster(o *options) (_ *cluster, err error) {
 			if err := writeCertificate(certificateOf(p.dir)); err != nil {
 				return nil, err
 			}
+		}
+		if o.workday {
+			p.env = append(slices.Clip(p.env), pageVariable+"="+addresses[2*o.start+i])
 		}
 		if o.recordPauses {
 			p.env = append(slices.Clip(p.env), recordVariable+"=1")

@@ -75,7 +75,7 @@ func newFlooder(ctx context.Context, d *workday, own *cluster) (*flooder, error)
 		return nil, err
 	}
 	f := &flooder{conn: c, room: chat.Where{Name: room.name}, roomID: room.id}
-	for _, p := range room.pages[2:] {
+	for _, p := range room.members[2:] {
 		f.members = append(f.members, p.name)
 	}
 	if _, err = c.do(ctx, chat.Login{Name: c.name, Label: "bench"}); err == nil {

@@ -2,7 +2,8 @@
 // itself: how many requests a second are answered and how soon, what that costs the servers, and how
 // long nothing is acknowledged when the leader is killed or stopped. With --files it measures uploads instead (files.go),
 // with --push notifications (push.go), with --erase and --retention erasure (erase.go, erase_disk.go), and with --import imports (import.go).
-// parleybench people measures a working day in the page (people.go), and with --flood one account at its limits (flood.go).
+// parleybench people measures a working day in the page (people.go), with --fault what people notice of a server that
+// fails (people_faults.go), and with --flood one account at its limits (flood.go).
 // With --distance the servers stand in different data centres (distance.go).
 // --sign-ins measures company sign-in (sign_ins.go).
 //

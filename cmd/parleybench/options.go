@@ -73,6 +73,8 @@ type options struct {
 	ramp         bool
 	floods       []floodKind
 	paceRooms    bool
+	faults       []fault
+	terminals    bool
 
 	// Round trips between servers.
 	distanceMs, farMs int
@@ -113,7 +115,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 	f := flag.NewFlagSet("parleybench", flag.ContinueOnError)
 	f.SetOutput(out)
 	var o options
-	t := o.define(f)
+	t, given := o.define(f), args
 	if o.workday = len(args) > 0 && args[0] == "people"; o.workday {
 		args = append(strings.Fields("--start 3 --tls --connections 1 --size 100 --warmup 5s --duration 20s"), args[1:]...)
 	}
@@ -132,6 +134,11 @@ func parse(args []string, out io.Writer) (*options, error) {
 	}
 	if f.NArg() > 0 {
 		return nil, usageError{fmt.Errorf("what is %q?", f.Arg(0))}
+	}
+	if o.workday && o.faults != nil {
+		if err := useFaultDefaults(f, given[1:]); err != nil {
+			return nil, usageError{err}
+		}
 	}
 	if t.servers != "" {
 		o.servers = strings.Split(t.servers, ",")
@@ -194,13 +201,16 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.list(f, &o.uploads, "uploads", 0, 32, "with --files latency: `LIST` unmeasured accounts upload all the time")
 	o.list(f, &o.storedFiles, "stored-files", 0, 1_000_000, "with --files start: store `LIST` small files first")
 	f.StringVar(&o.seaweedfs, "seaweedfs", "", "with --files upload: also store the file in a SeaweedFS, run by `PROGRAM`, such as weed")
-	f.IntVar(&o.rounds, "rounds", 7, "with --files upload or start, --push and --sign-ins: measure `N` times")
+	f.IntVar(&o.rounds, "rounds", 7, "with --files upload or start, --push, --sign-ins and --fault: measure `N` times")
 
 	f.StringVar(&o.push, "push", "", "with --start: print a table on Web Push, of `KIND` channel or silent")
 	o.people = 1000
 	o.list(f, &o.people, "people", 1, 9999, "`LIST` people are online; with --push they have two devices each, and are mentioned")
 	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types, scrolls or marks as read")
 	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
+	f.Func("fault", "with people: print a table on each of `KINDS` in turn: kill, stop or freeze the leader, stall a\n"+
+		"follower while a server is down, or none. Defaults are then "+faultDefaults, o.setFaults)
+	f.BoolVar(&o.terminals, "terminals", false, "with --fault and --messages-only: people use gRPC, as terminals and bots do")
 	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
 	f.BoolVar(&o.paceRooms, "pace-large-rooms", false, "start the servers with this flag of parleyd serve")
 	f.Func("flood", "with people, --connections and --rate: one account repeats each of `KINDS` of command, or all, in the largest room", o.setFloods)
@@ -228,7 +238,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.Int64Var(&o.most, "most", 0, "stop after this many requests (0: when the time is up)")
 	f.IntVar(&t.kills, "failover", 0, "with --start: kill -9 the leader `N` times under load, and measure the pauses")
 	f.IntVar(&t.stops, "handover", 0, "with --start: stop the leader `N` times as an operator would")
-	f.DurationVar(&o.settle, "settle", time.Second, "how long to wait before each failover, handover or round of --push channel")
+	f.DurationVar(&o.settle, "settle", time.Second, "how long to wait before each failover, handover, fault or round of --push channel")
 
 	f.StringVar(&o.record, "record", "", "write a history (linearizability/README.md) to `FILE`")
 	f.StringVar(&o.latencies, "latencies", "", "write the distribution of latencies to `FILE`, for HdrHistogram's plotters")
@@ -298,8 +308,11 @@ func (o *options) check() error {
 		{o.signIns > 0 && (o.start == 0 || o.rate == 0), "--sign-ins needs --start and --rate"},
 		{o.signIns > 0 && (o.workday || erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "--sign-ins only prints its table"},
 		{o.workday && (o.start != 3 || o.people < 15), "people needs three servers, and 15 people or more"},
-		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
+		{o.workday && (erases || o.json && o.faults == nil || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
 		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},
+		{o.faults != nil && (!o.workday || o.noKill || o.ramp || o.floods != nil || o.distanceMs > 0),
+			"--fault is for people, without --no-kill, --ramp, --flood and --distance"},
+		{o.terminals && (o.faults == nil || !o.messagesOnly), "--terminals needs --fault and --messages-only"},
 		{o.floods != nil && (!o.workday || o.rate == 0 || o.rate > 4*o.connections), "--flood needs people, and a --rate of at most 4 for each of --connections"},
 		{o.distanceMs > 0 && (o.start < 3 || o.rate == 0 || o.tls), "--distance needs --start 3 or more and --rate, and takes no --tls"},
 		{o.distanceMs > 0 && (erases || o.json || o.imports > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "--distance only prints its table"},

@@ -16,11 +16,10 @@ import (
 	"parley/cmd/parleybench/internal/day"
 	"parley/core/chat"
 	"parley/realnet"
-	"parley/realnet/wire"
 )
 
 // The benchmark of a working day. People have the page open (people_page.go), and write, react, type and scroll at fixed rates (package day).
-// After the measurement the leader is killed, and they go on.
+// After the measurement a server fails, and they go on (people_faults.go).
 
 var peopleBenchmark = tableBenchmark{"people | messages a second | deliveries a second | p50 | p99 | missing | servers' cores | load's cores | " +
 	"server time a delivery | a server's memory | back after a kill | others cut off | others' p99", timeWorkday}
@@ -41,9 +40,9 @@ const (
 
 // team is the members of one room.
 type team struct {
-	id    chat.ConversationID
-	name  string
-	pages []*page
+	id      chat.ConversationID
+	name    string
+	members []*person
 }
 
 // workday is one run.
@@ -51,44 +50,25 @@ type workday struct {
 	o       *options
 	load    *load    // accounts without a page
 	origins []string // of the servers' pages
-	pages   []*page
-	running sync.WaitGroup
+	people  []*person
+	pages   []*page  // of the people; none with --terminals
+	down    *process // the server that a fault has taken; nil: none
 
-	steady, outage atomic.Pointer[phase] // nil: not yet
-	killed         atomic.Int32          // the server's place in origins; -1: none is
-	refused        atomic.Value          // the code of the last refused call, once messages are written
-}
+	running   sync.WaitGroup // the habits
+	connected sync.WaitGroup // the goroutines of apps
 
-// phase is a day.Phase, with the names by which pages count in it.
-type phase struct {
-	*day.Phase
-	latencies          *gauge.Latencies
-	messages, expected *atomic.Int64
-}
-
-func newPhase(p *day.Phase) *phase { return &phase{p, p.Latencies, &p.Messages, &p.Expected} }
-
-func (d *workday) phaseOf(due time.Duration) *phase {
-	for _, p := range []*phase{d.steady.Load(), d.outage.Load()} {
-		if p != nil && p.Has(due) {
-			return p
-		}
-	}
-	return nil
-}
-
-// counts says whether a page's deliveries count in a phase. During the outage those of the killed server's people do not.
-func (d *workday) counts(in *phase, p *page) bool {
-	return in != nil && (in != d.outage.Load() || p.home != int(d.killed.Load()))
+	steady  atomic.Pointer[day.Phase] // nil: not yet
+	round   atomic.Pointer[round]     // the last one; nil: none has begun
+	refused atomic.Value              // the code of the last refused call, once messages are written
 }
 
 // withWorkday calls do when everybody is online.
 func withWorkday(ctx context.Context, o *options, do func(context.Context, *workday, *cluster) error) error {
 	return withCluster(ctx, o, func(own *cluster, l *load) error {
 		d := &workday{o: o, load: l}
-		d.killed.Store(-1)
 		defer day.CollectSeldom()()
 		ctx, cancel := context.WithCancel(ctx)
+		defer d.leave()
 		defer d.running.Wait()
 		defer cancel()
 		if err := d.gather(ctx, own); err != nil {
@@ -122,18 +102,48 @@ func (d *workday) gather(ctx context.Context, own *cluster) (err error) {
 		return err
 	}
 	for i := range d.o.people {
-		d.pages = append(d.pages, newPage(d, i))
+		if d.o.terminals {
+			d.people = append(d.people, newTerminal(d, i).person)
+		} else {
+			d.pages = append(d.pages, newPage(d, i))
+			d.people = append(d.people, d.pages[i].person)
+		}
 	}
-	if err := each(ctx, d.pages, (*page).signUp); err != nil {
+	if err := each(ctx, d.people, func(p *person, ctx context.Context) error { return p.app.signUp(ctx) }); err != nil {
 		return err
 	}
 	if err := d.makeRooms(ctx, own); err != nil {
 		return fmt.Errorf("make the rooms: %w", err)
 	}
-	return each(ctx, d.pages, func(p *page, waiting context.Context) error {
-		d.running.Go(func() { p.stayOnline(ctx) })
-		return poll(waiting, p.name+" to be online", p.online.Load)
-	})
+	return d.spread(ctx)
+}
+
+// spread has everybody open their app again who is not online at their own server.
+func (d *workday) spread(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, erasePatience)
+	defer cancel()
+	opening := make(chan struct{}, 32) // more at once would be a stampede of its own
+	for {
+		strays := slices.DeleteFunc(slices.Clone(d.people), (*person).isHome)
+		if len(strays) == 0 {
+			return nil
+		}
+		err := each(ctx, strays, func(p *person, ctx context.Context) error {
+			opening <- struct{}{}
+			defer func() { <-opening }()
+			return p.reopen(ctx)
+		})
+		if err != nil {
+			return fmt.Errorf("bring %d people online: %w", len(strays), err)
+		}
+	}
+}
+
+func (d *workday) leave() {
+	for _, p := range d.people {
+		p.app.quit()
+	}
+	d.connected.Wait()
 }
 
 // makeRooms imports them, so that they have a past which is in nobody's feed.
@@ -145,8 +155,8 @@ func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
 	defer im.Close()
 	var teams []*team
 	for kind, size := range roomSizes {
-		for members := range slices.Chunk(d.pages, size.Members) {
-			t := &team{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), pages: members}
+		for members := range slices.Chunk(d.people, size.Members) {
+			t := &team{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), members: members}
 			teams = append(teams, t)
 			for _, p := range members {
 				p.teams[kind] = t
@@ -165,14 +175,13 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, fillin
 	}
 	t.id = begun.Conversation
 	finish := chat.FinishImport{Conversation: t.id, Name: t.name}
-	for _, p := range t.pages {
+	for _, p := range t.members {
 		finish.Members = append(finish.Members, p.uid)
-		p.locked(func() { p.seen[t.id] = pastMessages })
 	}
 	filling.Lock()
 	past := make([]chat.ImportMessage, pastMessages)
 	for i := range past {
-		past[i] = chat.ImportMessage{Conversation: t.id, Seq: uint64(i + 1), Author: finish.Members[i%len(t.pages)], Body: text.next()}
+		past[i] = chat.ImportMessage{Conversation: t.id, Seq: uint64(i + 1), Author: finish.Members[i%len(t.members)], Body: text.next()}
 	}
 	_, err = im.Messages(ctx, past)
 	filling.Unlock()
@@ -184,24 +193,42 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, fillin
 
 // rate is the messages a second. Without --rate, 5,000 people write 100.
 func (d *workday) rate() float64 {
-	return cmp.Or(float64(d.o.rate), float64(len(d.pages))/50)
+	return cmp.Or(float64(d.o.rate), float64(len(d.people))/50)
 }
 
-// action lets a page do something. It passes over the killed server's pages, so that the others' latency is not that of an author who is away.
-func (d *workday) action(do func(*page, *team, time.Duration)) day.Action {
-	return func(person, kind int, due time.Duration) {
-		for d.pages[person].home == int(d.killed.Load()) {
-			if person += visibleEvery; person >= len(d.pages) {
-				person = 0
-			}
-		}
-		do(d.pages[person], d.pages[person].teams[kind], due)
+// actor passes over the people of a server that has just failed, so that the others' latency is not that of an author
+// who is away.
+func (d *workday) actor(person int) int {
+	r := d.round.Load()
+	return day.Author(len(d.people), person, func(person int) bool { return !r.waitsFor(person) })
+}
+
+// write is a day.Action.
+func (d *workday) write(person, kind int, due time.Duration) {
+	p := d.people[d.actor(person)]
+	in := p.teams[kind]
+	d.steady.Load().Sent(due, len(in.members))
+	if r := d.round.Load(); r != nil {
+		r.ledger.Sent(due, len(in.members))
+	}
+	p.app.write(in, day.Body(due, d.o.size))
+}
+
+// delivered counts a message that is new to its reader.
+func (d *workday) delivered(to *person, body string) {
+	due, ok := stamped(body)
+	if !ok {
+		return
+	}
+	d.steady.Load().Delivered(due)
+	if r := d.round.Load(); r != nil {
+		r.delivered(to, due)
 	}
 }
 
 func (d *workday) bench(own *cluster) *day.Bench {
 	b := &day.Bench{
-		People: len(d.pages), Write: d.action((*page).write), Count: func(p *day.Phase) { d.steady.Store(newPhase(p)) },
+		People: len(d.people), Write: d.write, Count: d.steady.Store,
 		Warmup: d.o.warmup, Duration: d.o.duration, Patience: d.o.timeout,
 	}
 	for _, p := range own.replicas {
@@ -210,24 +237,39 @@ func (d *workday) bench(own *cluster) *day.Bench {
 	return b
 }
 
-// keepDoing starts a habit that lasts until ctx ends.
-func (d *workday) keepDoing(ctx context.Context, seed int, perSecond float64, do func(*page, *team, time.Duration)) {
-	h := day.Habit{People: len(d.pages), PerSecond: perSecond, Seed: uint64(seed), Do: d.action(do)}
-	d.running.Go(func() { h.Pace(ctx, clock(), math.MaxInt64) })
+// keepDoing does something at a fixed rate, until ctx ends.
+func (d *workday) keepDoing(ctx context.Context, seed int, perSecond float64, do day.Action) {
+	day.Habit{People: len(d.people), PerSecond: perSecond, Seed: uint64(seed), Do: do}.Pace(ctx, clock(), math.MaxInt64)
+}
+
+func (d *workday) startHabits(ctx context.Context) {
+	if d.o.messagesOnly {
+		return
+	}
+	for i, h := range habits {
+		act := func(person, kind int, due time.Duration) {
+			p := d.pages[d.actor(person)]
+			h.do(p, p.teams[kind], due)
+		}
+		d.running.Go(func() { d.keepDoing(ctx, i+1, d.rate()*h.percent/100, act) })
+	}
+}
+
+func (d *workday) checkRefusals() error {
+	if code := d.refused.Load(); code != nil {
+		return fmt.Errorf("a call was refused with %s, so the servers have done less than a day's work", code)
+	}
+	return nil
 }
 
 func (d *workday) measure(ctx context.Context, own *cluster) (row string, err error) {
-	for i, h := range habits {
-		if !d.o.messagesOnly {
-			d.keepDoing(ctx, i+1, d.rate()*h.percent/100, h.do)
-		}
-	}
+	d.startHabits(ctx)
 	s := d.bench(own).Measure(ctx, d.rate())
 	if s.Latency.Count == 0 {
 		return "", fmt.Errorf("none of %d messages was delivered", d.steady.Load().Messages.Load())
 	}
-	if code := d.refused.Load(); code != nil {
-		return "", fmt.Errorf("a call was refused with %s, so the servers have done less than a day's work", code)
+	if err := d.checkRefusals(); err != nil {
+		return "", err
 	}
 	outage, err := d.kill(ctx, own)
 	memory := 0.0
@@ -235,33 +277,8 @@ func (d *workday) measure(ctx context.Context, own *cluster) (row string, err er
 		memory = max(memory, p.memory())
 	}
 	return fmt.Sprintf("%s | %.0f | %s | %s ms | %s ms | %d | %.2f | %.2f | %.0f µs | %.0f MB | %s",
-		gauge.Thousands(float64(len(d.pages))), s.Messages, gauge.Thousands(s.Deliveries), gauge.Digits(s.Latency.P50), gauge.Digits(s.Latency.P99),
+		gauge.Thousands(float64(len(d.people))), s.Messages, gauge.Thousands(s.Deliveries), gauge.Digits(s.Latency.P50), gauge.Digits(s.Latency.P99),
 		s.Missing, s.ServerCores, s.LoadCores, s.ServerCores*1e6/s.Deliveries, memory, outage), err
-}
-
-// lacking counts the pages that do not get, in time, as far in their rooms as others are now.
-func (d *workday) lacking(ctx context.Context) (n int) {
-	newest := map[chat.ConversationID]uint64{}
-	for _, p := range d.pages {
-		p.locked(func() {
-			for id, seq := range p.seen {
-				newest[id] = max(newest[id], seq)
-			}
-		})
-	}
-	for end := clock() + d.o.timeout; ; wait(ctx, 200*time.Millisecond, nil) {
-		n = 0
-		for _, p := range d.pages {
-			p.locked(func() {
-				if slices.ContainsFunc(p.teams[:], func(t *team) bool { return p.seen[t.id] < newest[t.id] }) {
-					n++
-				}
-			})
-		}
-		if n == 0 || clock() > end || ctx.Err() != nil {
-			return n
-		}
-	}
 }
 
 // kill kills the leader, and gives the last columns of the table.
@@ -269,44 +286,13 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 	if d.o.noKill {
 		return "– | – | –", nil
 	}
-	leader := -1
-	if err := until(ctx, "a leader", func() bool {
-		leader = slices.IndexFunc(own.replicas, func(p *process) bool { return p.status(ctx).GetRole() == wire.Role_ROLE_LEADER })
-		return leader >= 0
-	}); err != nil {
-		return "", err
+	r, err := d.suffer(ctx, own, faultNamed("kill"), schedule{during: min(afterKill, d.o.duration)})
+	back, p99 := fmt.Sprintf("%.1f s", max(r.Visible, r.Hidden)), gauge.Digits(r.OthersP99)+" ms"
+	if r.Away > 0 {
+		back = fmt.Sprintf("%.0f are not", r.Away)
 	}
-	d.killed.Store(int32(leader))
-	begin := clock()
-	outage := day.NewPhase(begin, min(afterKill, d.o.duration))
-	d.outage.Store(newPhase(outage))
-	d.keepDoing(ctx, 0, d.rate(), (*page).write)
-	if err := own.replicas[leader].kill(); err != nil {
-		return "", err
+	if r.Missing > 0 {
+		p99 += fmt.Sprintf(", and %.0f are missing", r.Missing)
 	}
-	wait(ctx, outage.To-clock(), nil)
-	missing := outage.Await(ctx, d.o.timeout)
-	var last time.Duration
-	away, cut, lacking := 0, 0, d.lacking(ctx)
-	for _, p := range d.pages {
-		switch since := time.Duration(p.onlineSince.Load()); {
-		case p.home != leader && (since > begin || !p.online.Load() || p.suspected.Load()):
-			cut++
-		case p.home == leader && (since < begin || !p.online.Load()):
-			away++
-		case p.home == leader:
-			last = max(last, since-begin)
-		}
-	}
-	back, p99 := fmt.Sprintf("%.1f s", last.Seconds()), gauge.Digits(outage.Latencies.Summary().P99)+" ms"
-	if away > 0 {
-		back = fmt.Sprintf("%d are not", away)
-	}
-	if lacking > 0 {
-		back += fmt.Sprintf(", and %d lack messages", lacking)
-	}
-	if missing > 0 {
-		p99 += fmt.Sprintf(", and %d are missing", missing)
-	}
-	return fmt.Sprintf("%s | %d | %s", back, cut, p99), ctx.Err()
+	return fmt.Sprintf("%s | %.0f | %s", back, r.CutOff, p99), err
 }

@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"parley/core/chat"
+	"parley/internal/pagerules"
 )
 
 // A browser parses its frames on a machine of its own. Here that would take a sixth of the servers' two cores, so the load only
@@ -63,12 +64,35 @@ func skimFrame(text jsonText) (f frame) {
 	return f
 }
 
+// reply is the replies of a frame, from the class of one of them on.
+type reply struct{ jsonText }
+
+func (f frame) replyTo(call uint64) (reply, bool) {
+	if len(f.replies) == 0 || f.replies[0] == ']' {
+		return reply{}, false
+	}
+	rest := f.replies.after(fmt.Sprintf(`{"id":%d,"class":"`, call))
+	return reply{rest}, rest != nil
+}
+
+func (r reply) class() string { return r.quoted() }
+func (r reply) code() string  { return r.after(`"code":"`).quoted() }
+
 // classOf is that of the reply to a call; empty: the frame has none.
 func (f frame) classOf(call uint64) string {
-	if call == 0 {
-		return ""
+	r, _ := f.replyTo(call)
+	return r.class()
+}
+
+// probeVerdict is what the frame answers to a probe, which is call 0.
+func (f frame) probeVerdict() pagerules.Verdict {
+	switch r, ok := f.replyTo(0); {
+	case !ok:
+		return pagerules.NoAnswer
+	case r.code() == "E_UNAVAILABLE", r.code() == "E_NOT_LEADER":
+		return pagerules.NotReady
 	}
-	return f.replies.after(fmt.Sprintf(`{"id":%d,"class":"`, call)).quoted()
+	return pagerules.Ready
 }
 
 // refusal is the first error code of a reply, but for those to probes; empty: there is none.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,12 +79,15 @@ const recordVariable = "PARLEYBENCH_RECORD_PAUSES"
 // paceVariable does the same for --pace-large-rooms.
 const paceVariable = "PARLEYBENCH_PACE_LARGE_ROOMS"
 
+// pageVariable has an address for the page that outlasts a restart.
+const pageVariable = "PARLEYBENCH_PAGE"
+
 func openReplica(dir string, log *slog.Logger) (*realnet.Server, error) {
 	cfg := realnet.ServerConfig{Dir: dir, Logger: log, RecordPauses: os.Getenv(recordVariable) != ""}
 	cfg.PaceLargeRooms = os.Getenv(paceVariable) != ""
 	cfg.Tuning.PurgeAfter, _ = time.ParseDuration(os.Getenv(purgeAfterVariable)) // not set: the default
 	if _, err := os.Stat(certificateOf(dir)); err == nil {
-		site, err := web.New(web.Config{Listen: "127.0.0.1:0", Cert: certificateOf(dir)})
+		site, err := web.New(web.Config{Listen: cmp.Or(os.Getenv(pageVariable), "127.0.0.1:0"), Cert: certificateOf(dir)})
 		if err != nil {
 			return nil, err
 		}

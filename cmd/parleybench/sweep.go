@@ -80,8 +80,11 @@ func (o *options) table() tableBenchmark {
 
 // printTable does the runs of a tableBenchmark, and prints their rows as each ends.
 func (s *sweep) printTable(ctx context.Context, out io.Writer) error {
+	if s.points[0].faults != nil {
+		return s.printFaults(ctx, out)
+	}
 	b := s.points[0].table()
-	fmt.Fprintf(out, "| %s |\n|%s\n", b.columns, strings.Repeat(" ---: |", strings.Count(b.columns, "|")+1))
+	printHeading(out, b.columns)
 	for i := range s.points {
 		rows, err := b.run(ctx, &s.points[i])
 		for _, row := range rows {
@@ -92,6 +95,10 @@ func (s *sweep) printTable(ctx context.Context, out io.Writer) error {
 		}
 	}
 	return nil
+}
+
+func printHeading(out io.Writer, columns string) {
+	fmt.Fprintf(out, "| %s |\n|%s\n", columns, strings.Repeat(" ---: |", strings.Count(columns, "|")+1))
 }
 
 // name is what grows, for people.

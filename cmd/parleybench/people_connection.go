@@ -1,0 +1,234 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"parley/internal/pagerules"
+)
+
+// connection is the shell of a page's rules: it has the socket, the requests and the timer that they ask for.
+// The page's lock guards it.
+type connection struct {
+	rules   *pagerules.Page // nil: the page is not open
+	timer   *time.Timer
+	timerAt time.Duration
+
+	ws          *pageSocket        // nil: none is open
+	closeSocket context.CancelFunc // nil: none is open or opening
+	calls       []openCall         // oldest first
+	commanding  bool               // one of them is a command
+
+	browser  *http.Transport      // keeps the connections of searches
+	requests []context.CancelFunc // of the search
+}
+
+type openCall struct {
+	id    uint64
+	since time.Duration
+	then  func(reply) // may be nil
+}
+
+func (p *page) open(context.Context) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	cfg := pagerules.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
+	p.returning = false
+	p.connection = connection{
+		rules: pagerules.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: pagerules.Never,
+		browser: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 6, TLSHandshakeTimeout: 30 * time.Second},
+	}
+	p.step(pagerules.Connect{})
+	return nil
+}
+
+func (p *page) quit() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.rules == nil {
+		return
+	}
+	p.acknowledge()
+	p.endSearch()
+	p.dropSocket()
+	p.timer.Stop()
+	p.browser.CloseIdleConnections()
+	p.rules = nil
+}
+
+func (p *page) tick() {
+	p.locked(func() {
+		p.timerAt = pagerules.Never
+		p.step(pagerules.Tick{})
+	})
+}
+
+// unlessEnded takes the lock for something that has happened to a socket or a request, unless the page has given that up.
+func (p *page) unlessEnded(ctx context.Context, do func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ctx.Err() == nil {
+		do()
+	}
+}
+
+// runSocket returns when the socket or ctx has ended.
+func (p *page) runSocket(ctx context.Context, server int) {
+	defer p.unlessEnded(ctx, func() { p.step(pagerules.Closed{}) })
+	ws, err := p.dial(ctx, p.day.origins[server])
+	if err != nil {
+		return
+	}
+	context.AfterFunc(ctx, func() { _ = ws.Close() }) // cheaper than a context for each call
+	p.unlessEnded(ctx, func() {
+		p.ws = ws
+		p.step(pagerules.Opened{})
+		p.identify()
+	})
+	if p.visible {
+		p.repeatCalls(ctx)
+	}
+	take := func(text []byte) { p.unlessEnded(ctx, func() { p.receive(skimFrame(text)) }) }
+	for ws.read(take) == nil {
+	}
+}
+
+// askSession makes one request of a search.
+func (p *page) askSession(ctx context.Context, browser *http.Transport, origin string) pagerules.Verdict {
+	request, err := http.NewRequestWithContext(ctx, "GET", origin+"/api/session", nil)
+	if err != nil {
+		return pagerules.NoAnswer
+	}
+	request.Header = p.header(origin)
+	answer, err := browser.RoundTrip(request)
+	if err != nil {
+		return pagerules.NoAnswer
+	}
+	defer answer.Body.Close()
+	switch text, err := io.ReadAll(answer.Body); {
+	case err != nil || !bytes.Contains(text, []byte(`"hello":`)):
+		return pagerules.NoAnswer
+	case bytes.Contains(text, []byte(`"ready":true`)):
+		return pagerules.Ready
+	}
+	return pagerules.NotReady
+}
+
+// The rest needs the lock.
+
+func (p *page) isOnline() bool { return p.rules != nil && p.rules.Online() }
+
+// step steps the rules, and does what they ask.
+func (p *page) step(in pagerules.Input) {
+	if p.rules == nil {
+		return
+	}
+	var out pagerules.Output
+	now := clock()
+	p.rules.Step(now, in, &out)
+	if out.EndSearch {
+		p.endSearch()
+	}
+	if out.Close {
+		p.dropSocket()
+	}
+	if out.Dial {
+		ctx, cancel := context.WithCancel(context.Background())
+		server := p.rules.Server()
+		p.closeSocket = cancel
+		p.day.connected.Go(func() { p.runSocket(ctx, server) })
+	}
+	if out.Probe {
+		p.send(`{"calls":[{"whoami":{},"id":0}]}`)
+	}
+	for _, r := range out.Ask {
+		p.startRequest(r)
+	}
+	if at := p.rules.Deadline(); at < p.timerAt { // an early tick costs less than a new timer for each frame
+		p.timerAt = at
+		p.timer.Reset(at - now)
+	}
+}
+
+func (p *page) startRequest(r pagerules.Request) {
+	ctx, cancel := context.WithCancel(context.Background())
+	browser := p.browser
+	p.requests = append(p.requests, cancel)
+	p.day.connected.Go(func() {
+		verdict := p.askSession(ctx, browser, p.day.origins[r.Server])
+		p.unlessEnded(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
+	})
+}
+
+func (p *page) endSearch() {
+	for _, cancel := range p.requests {
+		cancel()
+	}
+	p.requests = nil
+}
+
+func (p *page) dropSocket() {
+	if p.closeSocket != nil {
+		p.closeSocket()
+	}
+	p.ws, p.closeSocket, p.calls, p.commanding = nil, nil, nil, false
+	p.feed.lost(clock())
+}
+
+func (p *page) receive(f frame) {
+	if code := f.refusal(); code != "" && p.day.steady.Load() != nil {
+		p.day.refused.Store(code)
+	}
+	answered := p.takeAnswered(f)
+	p.step(pagerules.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})
+	if len(f.attached) > 0 && p.isOnline() {
+		p.feed.granted(p.rules.Server(), clock())
+		p.attached(f.attached.number(`"after":`))
+	}
+	p.takePushes(f.pushes)
+	for _, c := range answered {
+		if c.then != nil && p.ws != nil {
+			r, _ := f.replyTo(c.id)
+			c.then(r)
+		}
+	}
+}
+
+// takeAnswered takes those out of the open calls that a frame answers.
+func (p *page) takeAnswered(f frame) (answered []openCall) {
+	p.calls = slices.DeleteFunc(p.calls, func(c openCall) bool {
+		_, ok := f.replyTo(c.id)
+		if ok {
+			answered = append(answered, c)
+		}
+		return ok
+	})
+	if len(answered) > 0 {
+		p.tellBusy()
+	}
+	return answered
+}
+
+// callThen makes one attempt. If the socket ends before the answer, then is not called.
+func (p *page) callThen(fields string, then func(reply)) {
+	if p.ws == nil {
+		return
+	}
+	p.lastCall++
+	p.calls = append(p.calls, openCall{p.lastCall, clock(), then})
+	p.send(`{"calls":[{"id":%d,%s}]}`, p.lastCall, fields)
+	p.tellBusy()
+}
+
+func (p *page) tellBusy() {
+	busy := pagerules.Busy{Since: pagerules.Never}
+	if len(p.calls) > 0 {
+		busy.Since = p.calls[0].since
+	}
+	p.step(busy)
+}

@@ -1,0 +1,297 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/cmd/parleybench/gauge"
+	"parley/cmd/parleybench/internal/day"
+	"parley/realnet/wire"
+)
+
+// The benchmark of what people notice when a server fails. One cluster suffers all faults, each in a round of its own.
+// Between two rounds the server returns, and its people go back to it. people_faults_table.go prints the results.
+
+// fault is a value of --fault.
+type fault struct {
+	name    string
+	hits    wire.Role // none: nobody is hit
+	inflict func(*process) error
+	lasts   bool // the server stays down
+	sudden  bool // its feeds end at once, whenever their readers notice that
+	second  bool // another server is down already
+}
+
+var faults = []fault{
+	{name: "kill", hits: wire.Role_ROLE_LEADER, inflict: (*process).kill, lasts: true, sudden: true},
+	{name: "stop", hits: wire.Role_ROLE_LEADER, inflict: (*process).stop, lasts: true},
+	{name: "freeze", hits: wire.Role_ROLE_LEADER, inflict: (*process).freeze, lasts: true, sudden: true},
+	{name: "stall", hits: wire.Role_ROLE_FOLLOWER, inflict: (*process).stall, second: true},
+	{name: "none"},
+}
+
+const (
+	stallFor       = 900 * time.Millisecond
+	calmAfter      = 9 * time.Second  // servers are more patient for some seconds after a delay, which would hide a stall
+	returnPatience = 40 * time.Second // for everybody to be back
+	leastReturn    = 2 * time.Second  // the others' latency is of at least so long
+)
+
+func (p *process) stall() error {
+	if err := p.freeze(); err != nil {
+		return err
+	}
+	time.Sleep(stallFor)
+	return p.thaw()
+}
+
+// faultNamed gives the zero value for an unknown name.
+func faultNamed(name string) (f fault) {
+	if i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name }); i >= 0 {
+		return faults[i]
+	}
+	return f
+}
+
+// setFaults reads the value of --fault.
+func (o *options) setFaults(list string) error {
+	o.faults = nil
+	for name := range strings.SplitSeq(list, ",") {
+		f := faultNamed(name)
+		if f.name == "" {
+			return fmt.Errorf("%q is not one of kill, stop, freeze, stall and none", name)
+		}
+		o.faults = append(o.faults, f)
+	}
+	return nil
+}
+
+// faultDefaults has a long warm-up, because a server's work for a reader changes after 128 events, and a person gets
+// about two a second.
+const faultDefaults = "--rounds 1 --warmup 70s --settle 3s --duration 10s"
+
+// useFaultDefaults reads the flags that were typed again, over faultDefaults.
+func useFaultDefaults(f *flag.FlagSet, typed []string) error {
+	return f.Parse(append(strings.Fields(faultDefaults), typed...))
+}
+
+// sufferAll tells the result of each round as it ends.
+func (d *workday) sufferAll(ctx context.Context, own *cluster, tell func(faultResult)) error {
+	d.startHabits(ctx)
+	warmup := d.bench(own)
+	warmup.Warmup, warmup.Duration = 0, d.o.warmup
+	warmup.Measure(ctx, d.rate())
+	if err := d.checkRefusals(); err != nil {
+		return err
+	}
+	for range d.o.rounds {
+		for _, f := range d.o.faults {
+			before, err := d.prepareFor(ctx, own, f)
+			if err != nil {
+				return fmt.Errorf("prepare for %s: %w", f.name, err)
+			}
+			result, err := d.suffer(ctx, own, f, schedule{before, leastReturn, d.o.duration})
+			if err != nil {
+				return fmt.Errorf("%s: %w", f.name, err)
+			}
+			tell(result)
+		}
+	}
+	return nil
+}
+
+// prepareFor has as many servers run as a fault needs, and says how long the day must go on before it.
+func (d *workday) prepareFor(ctx context.Context, own *cluster, f fault) (before time.Duration, err error) {
+	if !f.second {
+		if err := d.bringBack(ctx, own); err != nil {
+			return 0, err
+		}
+		return d.o.settle, d.spread(ctx)
+	}
+	if d.down == nil {
+		if _, err := d.suffer(ctx, own, faultNamed("kill"), schedule{}); err != nil {
+			return 0, err
+		}
+	}
+	return max(d.o.settle, d.round.Load().overAt()+calmAfter-clock()), nil
+}
+
+// bringBack starts the server that is down, and waits until it has caught up. One that is frozen loses its power first.
+func (d *workday) bringBack(ctx context.Context, own *cluster) error {
+	p := d.down
+	if p == nil {
+		return nil
+	}
+	if p.cmd.ProcessState == nil {
+		if err := p.kill(); err != nil {
+			return err
+		}
+	}
+	if err := p.start(); err != nil {
+		return err
+	}
+	_, leader, err := d.find(ctx, own, wire.Role_ROLE_LEADER)
+	if err != nil {
+		return err
+	}
+	d.down = nil
+	return poll(ctx, "the server to catch up", func() bool {
+		s := p.status(ctx)
+		return s.GetApplied() >= leader.GetApplied() && s.GetPage() != ""
+	})
+}
+
+// find waits until a server has a role.
+func (d *workday) find(ctx context.Context, own *cluster, role wire.Role) (place int, s *wire.StatusReply, err error) {
+	err = until(ctx, "a server with "+role.String(), func() bool {
+		place = slices.IndexFunc(own.replicas, func(p *process) bool {
+			if p == d.down {
+				return false
+			}
+			s = p.status(ctx)
+			return s.GetRole() == role
+		})
+		return place >= 0
+	})
+	return place, s, err
+}
+
+// schedule says how long people write in a round.
+type schedule struct {
+	before time.Duration // the fault
+	during time.Duration // the return, at least. It lasts until everybody is back and has all messages
+	after  time.Duration // that
+}
+
+// round counts the deliveries around one fault.
+type round struct {
+	ledger        day.Ledger
+	hit           []bool // by person: their feed was at the server. It is written before returning opens
+	returning     window
+	others, after *gauge.Latencies
+}
+
+func (r *round) beganAt() time.Duration { return time.Duration(r.returning.from.Load()) }
+func (r *round) overAt() time.Duration  { return time.Duration(r.returning.to.Load()) }
+
+// waitsFor says whether a person may still be on their way to another server. A nil round waits for nobody.
+func (r *round) waitsFor(person int) bool {
+	return r != nil && r.returning.has(clock()) && r.hit[person]
+}
+
+func (r *round) delivered(to *person, due time.Duration) {
+	now := clock()
+	r.ledger.Delivered(due, now)
+	if r.returning.has(due) && !r.hit[to.number] {
+		r.others.Add(now - due)
+	} else if over := r.overAt(); over != 0 && due >= over {
+		r.after.Add(now - due)
+	}
+}
+
+// suffer does one round.
+func (d *workday) suffer(ctx context.Context, own *cluster, f fault, s schedule) (faultResult, error) {
+	result := faultResult{People: len(d.people), Fault: f.name}
+	r := &round{hit: make([]bool, len(d.people)), others: gauge.NewLatencies(), after: gauge.NewLatencies()}
+	d.round.Store(r)
+	stopWriting := d.keepWriting(ctx)
+	defer stopWriting()
+	wait(ctx, s.before, nil)
+
+	victim, before, err := d.find(ctx, own, cmp.Or(f.hits, wire.Role_ROLE_LEADER))
+	if err != nil {
+		return result, err
+	}
+	if err := d.strike(own, f, victim); err != nil {
+		return result, err
+	}
+	result.Takes = (clock() - r.beganAt()).Seconds()
+	result.CaughtUp = (d.awaitReturn(ctx) - r.beganAt()).Seconds()
+	wait(ctx, r.beganAt()+s.during-clock(), nil)
+	r.returning.close()
+
+	result.Cores = coresDuring(own, func() { wait(ctx, s.after, nil) })
+	stopWriting()
+	_, missing := r.ledger.Await(ctx, math.MaxInt64, clock()+d.o.timeout)
+	result.Missing, result.OthersP99, result.AfterP99 = float64(missing), r.others.Summary().P99, r.after.Summary().P99
+	d.countAbsences(&result)
+	_, after, err := d.find(ctx, own, wire.Role_ROLE_LEADER)
+	result.Elections = float64(after.GetTerm() - before.GetTerm())
+	return result, errors.Join(err, ctx.Err())
+}
+
+// keepWriting has people write until stop has returned. Each round draws other authors and rooms.
+func (d *workday) keepWriting(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var writer sync.WaitGroup
+	writer.Go(func() { d.keepDoing(ctx, int(clock()), d.rate(), d.write) })
+	return func() {
+		cancel()
+		writer.Wait()
+	}
+}
+
+// strike notes who is hit, and inflicts the fault.
+func (d *workday) strike(own *cluster, f fault, victim int) error {
+	r, now := d.round.Load(), clock()
+	for i, p := range d.people {
+		p.feed.takeAway(now)
+		r.hit[i] = f.inflict != nil && p.feed.at() == victim
+		if r.hit[i] && f.sudden {
+			p.feed.lost(now)
+		}
+	}
+	r.returning.open()
+	if f.inflict == nil {
+		return nil
+	}
+	if f.lasts {
+		d.down = own.replicas[victim]
+	}
+	return f.inflict(own.replicas[victim])
+}
+
+// awaitReturn says when everybody had all messages, or when it has given up.
+func (d *workday) awaitReturn(ctx context.Context) time.Duration {
+	r := d.round.Load()
+	at, ok := r.ledger.CaughtUp(ctx, len(d.people), d.write, r.beganAt()+returnPatience)
+	if !ok {
+		return clock()
+	}
+	return at
+}
+
+// coresDuring is how many the servers and the load use together.
+func coresDuring(own *cluster, do func()) float64 {
+	used := func() float64 { return own.cpu() + gauge.CPU(os.Getpid()) }
+	before, begin := used(), clock()
+	do()
+	return (used() - before) / (clock() - begin).Seconds()
+}
+
+func (d *workday) countAbsences(result *faultResult) {
+	r, now := d.round.Load(), clock()
+	for i, p := range d.people {
+		away := p.feed.takeAway(now).Seconds()
+		if p.visible {
+			result.Visible = max(result.Visible, away)
+		} else {
+			result.Hidden = max(result.Hidden, away)
+		}
+		if away > 0 && !r.hit[i] {
+			result.CutOff++
+		}
+		if p.feed.at() == nowhere {
+			result.Away++
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/client"
+)
+
+// terminal is the Go client as the terminal program and package bot use it: it has connections of its own and a feed,
+// and acknowledges each event. It stores nothing on a disk, because that would be another machine's.
+type terminal struct {
+	*person
+	cfg    client.Config
+	client *client.Client // nil: it is not open. It changes only while nobody writes
+	last   atomic.Uint64  // event
+}
+
+func newTerminal(d *workday, i int) *terminal {
+	t := &terminal{}
+	t.person = newPerson(d, i, t)
+	t.cfg = client.Config{
+		Servers: d.load.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
+		Agent: "parleybench", TLS: anyKey, Store: &numbering{}, Record: t.observe,
+	}
+	t.cfg.Device[0] = byte(t.home) // chooses the first server of a feed
+	return t
+}
+
+// signUp shares connections, because it is not measured.
+func (t *terminal) signUp(ctx context.Context) error {
+	cfg := t.cfg
+	cfg.Pool = t.day.load.pool
+	c, err := client.New(cfg)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	t.uid, err = t.day.load.contact(ctx, c, chat.Signup{Name: t.name, Label: "bench"})
+	return err
+}
+
+func (t *terminal) open(ctx context.Context) (err error) {
+	if t.client, err = client.New(t.cfg); err != nil {
+		return err
+	}
+	if _, err := t.client.Ask(ctx, replica.Whoami{}, false); err != nil {
+		return err
+	}
+	last := t.last.Load()
+	feed, err := t.client.Watch(ctx, client.WatchFrom{Cursor: last == 0, After: last, Level: chat.NewestLevel, Live: true})
+	if err == nil {
+		t.day.connected.Go(func() { t.read(feed) })
+	}
+	return err
+}
+
+// read returns when the feed has ended. If that is before quit, deliveries are missing.
+func (t *terminal) read(feed *client.Feed) {
+	for {
+		p, err := feed.Next(context.Background())
+		if err != nil {
+			return
+		}
+		if p.Message != nil {
+			t.day.delivered(t.person, p.Message.Body)
+		}
+		if p.IsEvent() {
+			t.last.Store(p.Event.N)
+			feed.Ack(p.Event.N)
+		}
+	}
+}
+
+func (t *terminal) observe(o client.Observation) {
+	switch o.Kind {
+	case client.FeedOpened:
+		t.feed.granted(slices.Index(t.cfg.Servers, o.Server), clock())
+	case client.FeedClosed:
+		t.feed.lost(clock())
+	}
+}
+
+func (t *terminal) quit() {
+	if t.client != nil {
+		_ = t.client.Close() // never fails
+		t.client = nil
+	}
+}
+
+func (t *terminal) write(in *team, body string) {
+	t.client.Start(client.Request{Command: chat.Send{To: in.name, Body: body}})
+}
+
+// numbering is a client.Store that keeps only the number of the next command. That is enough for a client that is closed
+// when all its commands are applied.
+type numbering struct{ next uint64 }
+
+func (n *numbering) Load() (session.ClientRecovered, error) {
+	return session.ClientRecovered{NextDSeq: n.next, Through: max(n.next, 1) - 1}, nil
+}
+
+func (n *numbering) Save(s *session.Save, _ map[uint64][]byte) error {
+	n.next = s.Next
+	return nil
+}
+
+func (*numbering) Answer(uint64) ([]byte, bool, error) { return nil, false, nil }
