@@ -74,6 +74,7 @@ type options struct {
 	floods       []floodKind
 	paceRooms    bool
 	faults       []fault
+	oldPages     bool
 	terminals    bool
 
 	// Round trips between servers.
@@ -211,6 +212,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.Func("fault", "with people: print a table on each of `KINDS` in turn: kill, stop or freeze the leader, stall a\n"+
 		"follower while a server is down, or none. Defaults are then "+faultDefaults, o.setFaults)
 	f.BoolVar(&o.terminals, "terminals", false, "with --fault and --messages-only: people use gRPC, as terminals and bots do")
+	f.BoolVar(&o.oldPages, "old-pages", false, "with people: the pages keep their sockets as those of version 0.4 do")
 	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
 	f.BoolVar(&o.paceRooms, "pace-large-rooms", false, "start the servers with this flag of parleyd serve")
 	f.Func("flood", "with people, --connections and --rate: one account repeats each of `KINDS` of command, or all, in the largest room", o.setFloods)
@@ -312,6 +314,7 @@ func (o *options) check() error {
 		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},
 		{o.faults != nil && (!o.workday || o.noKill || o.ramp || o.floods != nil || o.distanceMs > 0),
 			"--fault is for people, without --no-kill, --ramp, --flood and --distance"},
+		{o.oldPages && (!o.workday || o.terminals), "--old-pages is for people, without --terminals"},
 		{o.terminals && (o.faults == nil || !o.messagesOnly), "--terminals needs --fault and --messages-only"},
 		{o.floods != nil && (!o.workday || o.rate == 0 || o.rate > 4*o.connections), "--flood needs people, and a --rate of at most 4 for each of --connections"},
 		{o.distanceMs > 0 && (o.start < 3 || o.rate == 0 || o.tls), "--distance needs --start 3 or more and --rate, and takes no --tls"},

@@ -193,7 +193,7 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, fillin
 
 // rate is the messages a second. Without --rate, 5,000 people write 100.
 func (d *workday) rate() float64 {
-	return cmp.Or(float64(d.o.rate), float64(len(d.people))/50)
+	return cmp.Or(float64(d.o.rate), day.Rate(len(d.people)))
 }
 
 // actor passes over the people of a server that has just failed, so that the others' latency is not that of an author

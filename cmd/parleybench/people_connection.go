@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -19,13 +20,26 @@ type connection struct {
 	timer   *time.Timer
 	timerAt time.Duration
 
-	ws          *pageSocket        // nil: none is open
-	closeSocket context.CancelFunc // nil: none is open or opening
-	calls       []openCall         // oldest first
-	commanding  bool               // one of them is a command
+	ws              *pageSocket // of socket; nil: it is not open
+	socket, inquiry *line       // nil: none is open or opening
+	calls           []openCall  // oldest first
+	commanding      bool        // one of them is a command
 
 	browser  *http.Transport      // keeps the connections of searches
 	requests []context.CancelFunc // of the search
+}
+
+// line is a socket from the moment at which it begins to open.
+type line struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	ws     *pageSocket // nil: not open yet
+}
+
+func (l *line) close() {
+	if l != nil {
+		l.cancel()
+	}
 }
 
 type openCall struct {
@@ -38,6 +52,7 @@ func (p *page) open(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	cfg := pagerules.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
+	cfg.Old = p.day.o.oldPages
 	p.returning = false
 	p.connection = connection{
 		rules: pagerules.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: pagerules.Never,
@@ -55,6 +70,7 @@ func (p *page) quit() {
 	}
 	p.acknowledge()
 	p.endSearch()
+	p.inquiry.close()
 	p.dropSocket()
 	p.timer.Stop()
 	p.browser.CloseIdleConnections()
@@ -77,23 +93,28 @@ func (p *page) unlessEnded(ctx context.Context, do func()) {
 	}
 }
 
-// runSocket returns when the socket or ctx has ended.
-func (p *page) runSocket(ctx context.Context, server int) {
-	defer p.unlessEnded(ctx, func() { p.step(pagerules.Closed{}) })
-	ws, err := p.dial(ctx, p.day.origins[server])
+// run returns when a line has ended. An inquiry may become the socket meanwhile.
+func (p *page) run(l *line, server int) {
+	defer p.unlessEnded(l.ctx, func() {
+		if l == p.socket {
+			p.step(pagerules.Closed{})
+		}
+	})
+	ws, err := p.dial(l.ctx, p.day.origins[server])
 	if err != nil {
 		return
 	}
-	context.AfterFunc(ctx, func() { _ = ws.Close() }) // cheaper than a context for each call
-	p.unlessEnded(ctx, func() {
-		p.ws = ws
-		p.step(pagerules.Opened{})
-		p.identify()
-	})
-	if p.visible {
-		p.repeatCalls(ctx)
+	context.AfterFunc(l.ctx, func() { _ = ws.Close() }) // cheaper than a context for each call
+	p.unlessEnded(l.ctx, func() { p.opened(l, ws) })
+	take := func(text []byte) {
+		p.unlessEnded(l.ctx, func() {
+			if f := skimFrame(text); l == p.socket {
+				p.receive(f)
+			} else if f.namesLost(p.rules.Server()) {
+				p.step(pagerules.Lost{})
+			}
+		})
 	}
-	take := func(text []byte) { p.unlessEnded(ctx, func() { p.receive(skimFrame(text)) }) }
 	for ws.read(take) == nil {
 	}
 }
@@ -131,17 +152,36 @@ func (p *page) step(in pagerules.Input) {
 	var out pagerules.Output
 	now := clock()
 	p.rules.Step(now, in, &out)
+	p.carryOut(&out)
+	if at := p.rules.Deadline(); at < p.timerAt { // an early tick costs less than a new timer for each frame
+		p.timerAt = at
+		p.timer.Reset(at - now)
+	}
+}
+
+const askForBeats = `{"beats":{"everyMs":%d}}`
+
+func (p *page) carryOut(out *pagerules.Output) {
 	if out.EndSearch {
 		p.endSearch()
+	}
+	if out.EndInquiry {
+		p.inquiry.close()
 	}
 	if out.Close {
 		p.dropSocket()
 	}
-	if out.Dial {
-		ctx, cancel := context.WithCancel(context.Background())
-		server := p.rules.Server()
-		p.closeSocket = cancel
-		p.day.connected.Go(func() { p.runSocket(ctx, server) })
+	switch {
+	case out.Dial:
+		p.socket = p.startLine(p.rules.Server())
+	case out.Inquire:
+		p.inquiry = p.startLine(p.rules.Standby())
+	case out.Adopt:
+		p.socket, p.inquiry = p.inquiry, nil
+		p.useSocket()
+	}
+	if out.Beats > 0 {
+		p.send(askForBeats, out.Beats.Milliseconds())
 	}
 	if out.Probe {
 		p.send(`{"calls":[{"whoami":{},"id":0}]}`)
@@ -149,9 +189,30 @@ func (p *page) step(in pagerules.Input) {
 	for _, r := range out.Ask {
 		p.startRequest(r)
 	}
-	if at := p.rules.Deadline(); at < p.timerAt { // an early tick costs less than a new timer for each frame
-		p.timerAt = at
-		p.timer.Reset(at - now)
+}
+
+func (p *page) startLine(server int) *line {
+	l := &line{}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	p.day.connected.Go(func() { p.run(l, server) })
+	return l
+}
+
+func (p *page) opened(l *line, ws *pageSocket) {
+	l.ws = ws
+	if l == p.inquiry {
+		ws.write(textFrame, fmt.Appendf(nil, askForBeats, pagerules.VisibleBeat.Milliseconds()))
+		return
+	}
+	p.step(pagerules.Opened{})
+	p.useSocket()
+}
+
+func (p *page) useSocket() {
+	p.ws = p.socket.ws
+	p.identify()
+	if p.visible {
+		p.repeatCalls(p.socket.ctx)
 	}
 }
 
@@ -173,16 +234,18 @@ func (p *page) endSearch() {
 }
 
 func (p *page) dropSocket() {
-	if p.closeSocket != nil {
-		p.closeSocket()
-	}
-	p.ws, p.closeSocket, p.calls, p.commanding = nil, nil, nil, false
+	p.socket.close()
+	p.ws, p.socket, p.calls, p.commanding = nil, nil, nil, false
 	p.feed.lost(clock())
 }
 
 func (p *page) receive(f frame) {
 	if code := f.refusal(); code != "" && p.day.steady.Load() != nil {
 		p.day.refused.Store(code)
+	}
+	if f.beat != nil {
+		spread := time.Duration(f.beat.number(`"returnMs":`)) * time.Millisecond
+		p.step(pagerules.Beat{Current: f.beat.after(`"current":true`) != nil, Return: spread})
 	}
 	answered := p.takeAnswered(f)
 	p.step(pagerules.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})

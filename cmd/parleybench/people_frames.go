@@ -53,22 +53,33 @@ func (t jsonText) each(key string) iter.Seq[jsonText] {
 // frame is the lists of a frame, without their brackets.
 type frame struct {
 	attached, pushes, replies jsonText
-	ends                      bool // the feed is closed, or the whole socket
+	beat                      jsonText // nil: it has none
+	ends                      bool     // the feed is closed, or the whole socket
 }
 
 func skimFrame(text jsonText) (f frame) {
 	rest := text.after(`"attached":[`)
 	f.attached, rest, _ = bytes.Cut(rest, []byte(`],"pushes":[`))
 	f.pushes, f.replies, _ = bytes.Cut(rest, []byte(`],"replies":[`))
-	f.ends = bytes.HasPrefix(text, []byte(`{"error":`)) || rest != nil && !bytes.HasSuffix(text, []byte(`"closings":[]}`))
+	f.ends = bytes.HasPrefix(text, []byte(`{"error":`))
+	if i := bytes.LastIndex(f.replies, []byte(`],"closings":[`)); i >= 0 {
+		rest = f.replies[i:].after(`[`)
+		f.replies, f.beat, f.ends = f.replies[:i], rest.after(`"beat":{`), !bytes.HasPrefix(rest, []byte("]"))
+	}
 	return f
+}
+
+// namesLost says whether the frame's beat names the server at a place. The benchmark's servers have the ids 1 to 3.
+func (f frame) namesLost(place int) bool {
+	list, _, _ := bytes.Cut(f.beat.after(`"lost":[`), []byte("]"))
+	return bytes.ContainsRune(list, rune('1'+place))
 }
 
 // reply is the replies of a frame, from the class of one of them on.
 type reply struct{ jsonText }
 
 func (f frame) replyTo(call uint64) (reply, bool) {
-	if len(f.replies) == 0 || f.replies[0] == ']' {
+	if len(f.replies) == 0 {
 		return reply{}, false
 	}
 	rest := f.replies.after(fmt.Sprintf(`{"id":%d,"class":"`, call))

@@ -15,7 +15,13 @@ const (
 	openingTrips = 4
 	maxTrip      = 2 * time.Second
 	maxStrikes   = 4
+	hiddenBeat   = 4900 * time.Millisecond
+	lateAfter    = 500 * time.Millisecond
+	hiddenReturn = 4 * time.Second
 )
+
+// VisibleBeat is the time between the beats that a visible page asks for.
+const VisibleBeat = 700 * time.Millisecond
 
 type phase uint8
 
@@ -34,10 +40,15 @@ type watch struct {
 	asked   time.Duration // when the last probe left
 	trip    time.Duration
 	strikes int // sockets in a row that were left while silent
+
+	wanted   time.Duration // between beats, as the page has asked
+	beat     time.Duration // the same, once the server has sent one
+	inquired bool          // a standby was asked about this silence
+	spread   time.Duration // of the return of hidden pages
 }
 
 func newWatch(now, trip time.Duration, last watch) watch {
-	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes}
+	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes, spread: hiddenReturn}
 	if last.phase == suspected {
 		w.strikes = min(w.strikes+1, maxStrikes)
 	}
@@ -52,11 +63,43 @@ func (w *watch) opened(now time.Duration) {
 }
 
 func (w *watch) hear(now time.Duration) {
-	w.heard = now
+	w.heard, w.inquired = now, false
 	if w.phase == suspected {
 		w.enter(probed, now)
 	}
 }
+
+// wantBeats gives the interval to ask for; 0: the page has done so.
+func (w *watch) wantBeats(visible bool) time.Duration {
+	if w.wanted != 0 {
+		return 0
+	}
+	w.wanted = hiddenBeat
+	if visible {
+		w.wanted = VisibleBeat
+	}
+	return w.wanted
+}
+
+func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
+	w.beat, w.spread = w.wanted, b.Return
+	if !b.Current || w.phase != well {
+		return
+	}
+	if !busy {
+		w.strikes = 0
+	}
+	w.since = now
+}
+
+func (w *watch) lateAt() time.Duration {
+	if w.beat == 0 || w.inquired {
+		return Never
+	}
+	return w.heard + w.beat + (lateAfter+w.trip)<<w.strikes
+}
+
+func (w *watch) suspectAt() time.Duration { return max(w.since, w.heard) + w.patience(1) }
 
 func (w *watch) probe(now time.Duration) {
 	w.asked = now
@@ -80,7 +123,7 @@ func (w *watch) due(busySince time.Duration, visible bool) time.Duration {
 	case opening:
 		return w.since + w.patience(openingTrips)
 	case probed:
-		return max(w.since, w.heard) + w.patience(1)
+		return min(w.suspectAt(), w.lateAt())
 	case suspected:
 		return w.since + w.patience(2)
 	}
@@ -88,7 +131,7 @@ func (w *watch) due(busySince time.Duration, visible bool) time.Duration {
 	if visible {
 		every = probeVisible
 	}
-	return min(w.since+every, max(busySince, w.heard)+probeBusy)
+	return min(w.since+every, max(busySince, w.heard)+probeBusy, w.lateAt())
 }
 
 const (

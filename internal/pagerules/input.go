@@ -28,6 +28,15 @@ type (
 		Probe    Verdict // its answer to a probe
 	}
 
+	// Beat is the beat of a frame. It comes before that frame's Busy and Frame.
+	Beat struct {
+		Current bool
+		Return  time.Duration
+	}
+
+	// Lost says that a beat on the inquiry names the page's server as lost.
+	Lost struct{}
+
 	// Busy says when the oldest open call was made, or Never. It comes before the Frame that has answered a call.
 	// A probe does not count as a call.
 	Busy struct{ Since time.Duration }
@@ -44,6 +53,8 @@ func (Tick) isInput()     {}
 func (Opened) isInput()   {}
 func (Closed) isInput()   {}
 func (Frame) isInput()    {}
+func (Beat) isInput()     {}
+func (Lost) isInput()     {}
 func (Busy) isInput()     {}
 func (Answered) isInput() {}
 
@@ -66,9 +77,13 @@ type Request struct {
 
 // Output is what a step asks of the shell, in this order. Step empties it first.
 type Output struct {
-	EndSearch bool // give up all open requests
-	Close     bool // close the socket, and forget its calls
-	Dial      bool // open a socket to Page.Server
-	Probe     bool
-	Ask       []Request
+	EndSearch  bool          // give up all open requests
+	EndInquiry bool          // close the inquiry
+	Close      bool          // close the socket, and forget its calls
+	Dial       bool          // open a socket to Page.Server
+	Adopt      bool          // the inquiry is the socket now: go on as after Opened
+	Inquire    bool          // open a second socket to Page.Standby, the inquiry, and ask there for a beat every VisibleBeat
+	Beats      time.Duration // ask for beats at this interval; 0: do not ask
+	Probe      bool
+	Ask        []Request
 }

@@ -8,11 +8,8 @@ package pagerules
 
 import "time"
 
-const (
-	answerWithin  = 20 * time.Second // for any call
-	visibleReturn = 100 * time.Millisecond
-	hiddenReturn  = 4 * time.Second
-)
+// answerWithin is the limit of any call.
+const answerWithin = 20 * time.Second
 
 // Config is fixed for the life of a Page. Servers are named by their place, from 0.
 type Config struct {
@@ -20,6 +17,7 @@ type Config struct {
 	Home    int // the server that the page was loaded from
 	Visible bool
 	Seed    uint64
+	Old     bool // the page is that of release 0.4, which knows no beats
 }
 
 // Page is the state machine of one open page: connection.js.
@@ -35,6 +33,8 @@ type Page struct {
 	watch     watch   // of the socket, or of the last one
 	search    *search // nil: none is under way
 	searches  int     // ever begun
+	inquiring bool
+	standby   int // the server of the inquiry
 
 	leaving   bool // the last server was silent or of no use, so a search asks the others first
 	failures  int  // since the last feed
@@ -49,6 +49,9 @@ func New(cfg Config) *Page {
 
 // Server is the one that the page has chosen last.
 func (p *Page) Server() int { return p.server }
+
+// Standby is the server of the last inquiry.
+func (p *Page) Standby() int { return p.standby }
 
 // Online says whether the page has a feed, as far as it knows.
 func (p *Page) Online() bool { return p.online }
@@ -69,6 +72,13 @@ func (p *Page) Step(now time.Duration, in Input, out *Output) {
 		p.closed(out)
 	case Frame:
 		p.receive(in, out)
+	case Beat:
+		if !p.cfg.Old {
+			p.watch.hear(now)
+			p.watch.beatHeard(now, in, p.busySince != Never)
+		}
+	case Lost:
+		p.adoptInquiry(out)
 	case Busy:
 		p.busySince = in.Since
 	case Answered:
@@ -112,23 +122,49 @@ func (p *Page) connect(out *Output) {
 }
 
 func (p *Page) checkSocket(out *Output) {
-	switch p.watch.phase {
-	case well:
-		p.watch.probe(p.now)
+	switch w := &p.watch; {
+	case w.phase == probed && w.lateAt() <= w.suspectAt():
+		w.inquired = true
+		p.standby, p.inquiring = p.pickStandby()
+		out.Inquire = p.inquiring
+	case w.phase == well:
+		w.probe(p.now)
 		out.Probe = true
-	case suspected:
+	case w.phase == suspected:
 		p.abandon(out)
 	default:
-		p.watch.enter(suspected, p.now)
+		w.enter(suspected, p.now)
 		p.reconnect(out)
 	}
+}
+
+func (p *Page) adoptInquiry(out *Output) {
+	if !p.inquiring {
+		return
+	}
+	p.inquiring = false
+	p.drop(out)
+	p.server = p.standby
+	p.connect(out)
+	out.Dial, out.Adopt = false, true
+	p.watch.opened(p.now)
+	p.endSearch(out)
+}
+
+func (p *Page) endInquiry(out *Output) {
+	out.EndInquiry = out.EndInquiry || p.inquiring
+	p.inquiring = false
 }
 
 func (p *Page) receive(f Frame, out *Output) {
 	p.watch.hear(p.now)
 	p.endSearch(out)
+	p.endInquiry(out)
 	if f.Attached {
 		p.failures, p.leaving, p.online = 0, false, true
+		if !p.cfg.Old {
+			out.Beats = p.watch.wantBeats(p.cfg.Visible)
+		}
 	}
 	if f.Probe != NoAnswer {
 		p.watch.probeAnswered(p.now, p.busySince != Never)
@@ -144,17 +180,24 @@ func (p *Page) receive(f Frame, out *Output) {
 func (p *Page) closed(out *Output) {
 	worked := p.online
 	p.drop(out)
-	if !worked {
-		return
+	if worked {
+		p.retryAt, p.toStandby = p.now+p.returnDelay(), true
 	}
-	spread := hiddenReturn
-	if p.cfg.Visible {
-		spread = visibleReturn
+}
+
+func (p *Page) returnDelay() time.Duration {
+	const least = 50 * time.Millisecond
+	switch {
+	case p.cfg.Visible:
+		return least + p.partOf(100*time.Millisecond)
+	case p.cfg.Old:
+		return least + p.partOf(hiddenReturn)
 	}
-	p.retryAt, p.toStandby = p.now+50*time.Millisecond+p.partOf(spread), true
+	return least + p.watch.spread/5 + p.partOf(p.watch.spread*4/5)
 }
 
 func (p *Page) drop(out *Output) {
+	p.endInquiry(out)
 	out.Close = out.Close || p.hasSocket
 	p.hasSocket, p.online, p.busySince = false, false, Never
 	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second)
@@ -170,16 +213,21 @@ func (p *Page) abandon(out *Output) {
 
 func (p *Page) retry(out *Output) {
 	p.retryAt = Never
-	if !p.toStandby || p.search != nil || p.cfg.Servers == 1 {
+	standby, ok := p.pickStandby()
+	if !ok || !p.toStandby || p.search != nil {
 		p.reconnect(out)
 		return
 	}
-	other := Chance(p.cfg.Seed, p.now) * (p.cfg.Servers - 1) / Chances
-	if other >= p.server {
-		other++
-	}
-	p.server = other
+	p.server = standby
 	p.connect(out)
+}
+
+func (p *Page) pickStandby() (server int, ok bool) {
+	server = Chance(p.cfg.Seed, p.now) * (p.cfg.Servers - 1) / Chances
+	if server >= p.server {
+		server++
+	}
+	return server, p.cfg.Servers > 1
 }
 
 // reconnect begins a search. A suspected socket stays open meanwhile.

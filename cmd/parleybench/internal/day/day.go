@@ -21,6 +21,9 @@ var RoomSizes = [...]struct{ Members, Percent int }{{5, 40}, {20, 31}, {100, 22}
 // ActiveEvery says who does anything: people 0, 5, 10 and so on. The others only receive.
 const ActiveEvery = 5
 
+// Rate is the messages that so many people write a second.
+func Rate(people int) float64 { return float64(people) / 50 }
+
 // Room gives a person's room of a kind: its members are the people from first to first+members-1.
 func Room(people, person, kind int) (first, members int) {
 	size := RoomSizes[kind].Members

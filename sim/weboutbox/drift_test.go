@@ -1,0 +1,323 @@
+//go:build slow || nightly
+
+package weboutbox
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dop251/goja"
+
+	"parley/internal/pagerules"
+	"parley/internal/tier"
+)
+
+var (
+	importStatement = regexp.MustCompile(`(?m)^import (\{[^}]*\}) from .*$`)
+	exportList      = regexp.MustCompile(`(?m)^export \{.*$`)
+	exportedName    = regexp.MustCompile(`(?m)^export ((?:async )?(?:function|const) (\w+))`)
+)
+
+// connectionSource joins the modules that keep the page's socket into one script, because goja has no modules.
+func connectionSource() (script string) {
+	for _, name := range []string{"failover.js", "servers.js", "connection.js"} {
+		text := string(must(os.ReadFile("../../realnet/web/page/net/" + name)))
+		for _, m := range exportedName.FindAllStringSubmatch(text, -1) {
+			text += fmt.Sprintf("modules.%s = %[1]s;\n", m[2])
+		}
+		text = importStatement.ReplaceAllString(text, "const $1 = modules;")
+		text = exportedName.ReplaceAllString(exportList.ReplaceAllString(text, ""), "$1")
+		script += "(() => {\n" + text + "})();\n"
+	}
+	return strings.ReplaceAll(script, `\p{Surrogate}`, `\0`) // goja does not know that class
+}
+
+// rounding is how far the page's floating-point times may be from the model's.
+const rounding = time.Microsecond
+
+// twins gives the real page and its model the same random events, and compares what they do.
+type twins struct {
+	vm     *goja.Runtime
+	model  *pagerules.Page
+	random *rand.Rand
+	now    time.Duration
+
+	pageDid, modelDid []string // at this moment
+
+	sockets         int         // ever made
+	socket, inquiry *twinSocket // nil: there is none
+	lastCall        int
+	requests        []pagerules.Request // ever made
+	unanswered      []int               // their places
+}
+
+type twinSocket struct {
+	number       int
+	open, probed bool
+	whoami       int // the first call
+	calls        []twinCall
+}
+
+type twinCall struct {
+	id    int
+	since time.Duration
+}
+
+var browser = compile(string(must(os.ReadFile("testdata/browser.js"))))
+
+func newTwins(script *goja.Program, seed uint64) *twins {
+	cfg := pagerules.Config{Servers: []int{3, 3, 5, 1, 2}[seed%5], Visible: seed%2 == 0, Seed: seed}
+	w := &twins{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0))}
+	cfg.Home = w.random.IntN(cfg.Servers)
+	w.model = pagerules.New(cfg)
+	w.vm.SetRandSource(func() float64 { return float64(pagerules.Chance(seed, w.now)) / pagerules.Chances })
+	must(0, w.vm.Set("did", func(what string, atMs float64) {
+		if at := time.Duration(atMs * 1e6); at < w.now-rounding {
+			what += fmt.Sprint(" at ", at)
+		}
+		w.pageDid = append(w.pageDid, what)
+	}))
+	must(w.vm.RunProgram(browser))
+	w.run("setUp(%d, %d, %t)", cfg.Servers, cfg.Home, cfg.Visible)
+	must(w.vm.RunProgram(script))
+	return w
+}
+
+func (w *twins) run(format string, args ...any) goja.Value {
+	return must(w.vm.RunString(fmt.Sprintf(format, args...)))
+}
+
+func (w *twins) expect(format string, args ...any) {
+	w.modelDid = append(w.modelDid, fmt.Sprintf(format, args...))
+}
+
+// step is the model's shell.
+func (w *twins) step(in pagerules.Input) {
+	var out pagerules.Output
+	w.model.Step(w.now, in, &out)
+	if out.EndInquiry {
+		w.expect("close %d", w.inquiry.number)
+		w.inquiry = nil
+	}
+	if out.Close {
+		w.expect("close %d", w.socket.number)
+		w.socket = nil
+	}
+	switch {
+	case out.Dial:
+		w.socket = w.dial(w.model.Server())
+	case out.Inquire:
+		w.inquiry = w.dial(w.model.Standby())
+	case out.Adopt:
+		w.socket, w.inquiry = w.inquiry, nil
+		w.socket.whoami = w.call()
+	}
+	if out.Beats > 0 {
+		w.expect("beats %d", out.Beats.Milliseconds())
+	}
+	if out.Probe {
+		w.expect("probe")
+		w.socket.probed = true
+	}
+	for _, r := range out.Ask {
+		w.expect("ask %d", r.Server)
+		w.unanswered, w.requests = append(w.unanswered, len(w.requests)), append(w.requests, r)
+	}
+}
+
+func (w *twins) dial(server int) *twinSocket {
+	w.expect("dial %d", server)
+	w.sockets++
+	return &twinSocket{number: w.sockets - 1}
+}
+
+func (w *twins) call() (id int) {
+	w.expect("call")
+	w.lastCall++
+	w.socket.calls = append(w.socket.calls, twinCall{w.lastCall, w.now})
+	w.step(pagerules.Busy{Since: w.socket.calls[0].since})
+	return w.lastCall
+}
+
+// advance runs the timers of both up to a time.
+func (w *twins) advance(to time.Duration) error {
+	for {
+		for w.model.Deadline() <= w.now {
+			w.step(pagerules.Tick{})
+		}
+		for w.run("runTimer(%d / 1e6)", w.now+rounding).ToBoolean() {
+		}
+		if err := w.compare(); err != nil || w.now == to {
+			return err
+		}
+		w.now = min(to, w.model.Deadline())
+	}
+}
+
+func (w *twins) compare() error {
+	if w.run("modules.state.online").ToBoolean() {
+		w.pageDid = append(w.pageDid, "be online")
+	}
+	if w.model.Online() {
+		w.expect("be online")
+	}
+	slices.Sort(w.pageDid)
+	slices.Sort(w.modelDid)
+	if !slices.Equal(w.pageDid, w.modelDid) {
+		return fmt.Errorf("at %v the page does %q, and the model %q", w.now, w.pageDid, w.modelDid)
+	}
+	w.pageDid, w.modelDid = nil, nil
+	return nil
+}
+
+func (w *twins) oneIn(n int) bool { return w.random.IntN(n) == 0 }
+
+// happen draws one of the events that are possible now.
+func (w *twins) happen() {
+	w.run("clock = %d / 1e6", w.now)
+	switch s := w.socket; {
+	case w.inquiry != nil && !w.oneIn(4):
+		w.answerInquiry()
+	case len(w.unanswered) > 0 && (s == nil || w.oneIn(5)):
+		w.answerRequest()
+	case s == nil:
+	case w.oneIn(20):
+		w.run("sockets[%d].onclose()", s.number)
+		w.step(pagerules.Closed{})
+	case !s.open:
+		w.run("sockets[%d].accept()", s.number)
+		w.step(pagerules.Opened{})
+		s.open, s.whoami = true, w.call()
+		w.step(pagerules.Frame{})
+	case w.model.Online() && w.oneIn(6):
+		w.run("modules.call({showNotify: {}})")
+		w.call()
+	default:
+		w.deliverFrame(s)
+	}
+}
+
+// answerRequest takes one of the last few, which may be of a search that is over.
+func (w *twins) answerRequest() {
+	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
+	request, verdict := w.unanswered[i], min(pagerules.Verdict(w.random.IntN(4)), pagerules.Ready)
+	w.unanswered = slices.Delete(w.unanswered, i, i+1)
+	w.run("answer(%d, %t, %t)", request, verdict != pagerules.NoAnswer, verdict == pagerules.Ready)
+	w.step(pagerules.Answered{Request: w.requests[request], Verdict: verdict})
+}
+
+func (w *twins) answerInquiry() {
+	s, lost := w.inquiry, w.model.Server()+w.random.IntN(2)
+	if !s.open {
+		s.open = true
+		w.run("sockets[%d].accept()", s.number)
+		w.expect("beats %d", pagerules.VisibleBeat.Milliseconds())
+	}
+	w.run("sockets[%d].deliver({beat: {lost: [%d]}})", s.number, lost+1)
+	if lost == w.model.Server() {
+		w.step(pagerules.Lost{})
+	}
+}
+
+func (w *twins) deliverFrame(s *twinSocket) {
+	var f pagerules.Frame
+	var fields string
+	if w.oneIn(2) {
+		b := pagerules.Beat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
+		fields = fmt.Sprintf("beat: {current: %t, lost: [], returnMs: %d}, ", b.Current, b.Return.Milliseconds())
+		w.step(b)
+	}
+	switch {
+	case w.oneIn(40):
+		f.Ended = true
+		fields += "closings: [{why: 'WHY_RESUME'}]"
+	case fields == "" && w.oneIn(40):
+		f.Ended, fields = true, "error: 'the server stops'"
+	case s.probed && !w.oneIn(3):
+		code := "E_NO_SESSION"
+		s.probed, f.Probe = false, pagerules.Ready
+		if w.oneIn(8) {
+			code, f.Probe = "E_UNAVAILABLE", pagerules.NotReady
+		}
+		fields += fmt.Sprintf("replies: [{id: 0, code: %q}]", code)
+	case len(s.calls) > 0 && !w.oneIn(4):
+		id := w.finishCall(s)
+		f.Ended = id == s.whoami && w.oneIn(10)
+		fields += fmt.Sprintf("replies: [{id: %d, identity: {}, code: %t ? 'E_UNAVAILABLE' : ''}]", id, f.Ended)
+	case len(s.calls) == 0 && !w.model.Online():
+		f.Attached = true
+		fields += "attached: [{after: 0, index: 0}]"
+	}
+	w.run("sockets[%d].deliver({%s})", s.number, fields)
+	w.step(f)
+}
+
+func (w *twins) finishCall(s *twinSocket) (id int) {
+	id, s.calls = s.calls[0].id, s.calls[1:]
+	busy := pagerules.Busy{Since: pagerules.Never}
+	if len(s.calls) > 0 {
+		busy.Since = s.calls[0].since
+	}
+	w.step(busy)
+	return id
+}
+
+// firstDrift runs so many worlds, and gives the first difference.
+func firstDrift(source string, worlds uint64) error {
+	script := compile(source)
+	for seed := range worlds {
+		w := newTwins(script, seed)
+		w.run("modules.connect()")
+		w.step(pagerules.Connect{})
+		for range 200 {
+			longest := []time.Duration{50, 50, 50, 300, 300, 300, 1000, 1000, 3000, 3000, 9000, 40000}[w.random.IntN(12)]
+			pause := time.Millisecond + time.Duration(w.random.Int64N(int64(longest*time.Millisecond)))
+			if err := w.advance(w.now + pause); err != nil {
+				return fmt.Errorf("seed %d: %w", seed, err)
+			}
+			w.happen()
+		}
+	}
+	return nil
+}
+
+// Package pagerules opens, probes, asks and closes exactly when the page's own scripts do.
+func TestModelFollowsThePage(t *testing.T) {
+	tier.Again(t, "sweeps")
+	t.Parallel()
+	if err := firstDrift(connectionSource(), max(*seeds/4, 1)); err != nil {
+		t.Errorf("%v\nChange internal/pagerules together with the page, or benchmarks and worlds run other rules.", err)
+	}
+}
+
+// That test notices a change to any constant of failover.js, and to rules in each of the three files.
+func TestDriftIsNoticed(t *testing.T) {
+	tier.Nightly(t, "sweeps")
+	t.Parallel()
+	changes := map[string]string{
+		"ANSWER_MS = ":                     "ANSWER_MS = 1 + ",
+		"100 * 2 ** failures++":            "100 * 2 ** failures",
+		"leaving || Boolean(socket)":       "leaving",
+		"if (worked) after":                "after",
+		"address !== failed && ":           "",
+		"  current = found;":               "  current = { ...found, tripMs: 0 };",
+		"frame.beat?.lost.includes(ownID)": "frame.beat",
+	}
+	for _, constant := range regexp.MustCompile(`const [A-Z]+_[A-Z_]+ = `).FindAllString(failoverSource(), -1) {
+		changes[constant] = constant + "-1 + "
+	}
+	for right, wrong := range changes {
+		source := connectionSource()
+		if n := strings.Count(source, right); n != 1 {
+			t.Errorf("the page has %q %d times", right, n)
+		} else if firstDrift(strings.Replace(source, right, wrong, 1), 32) == nil {
+			t.Errorf("%q instead of %q is not noticed", wrong, right)
+		}
+	}
+}
