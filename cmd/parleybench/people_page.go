@@ -20,12 +20,14 @@ import (
 // A page sends on its socket what realnet/web/page does, at its intervals. It draws nothing, does not read the directory when it is
 // opened, and makes no HTTP requests for a newer version of itself.
 const (
-	ackAfter     = 7 * time.Second // or up to twice that: connection.js
-	ackEvents    = 32
-	markAfter    = 400 * time.Millisecond
-	refreshEvery = 25 * time.Second // people.js: who of those in sight is online
-	roleEvery    = 30 * time.Second // main.js
-	peopleShown  = 20
+	ackAfter      = 7 * time.Second // or up to twice that: connection.js
+	ackEvents     = 32
+	markAfter     = 400 * time.Millisecond
+	refreshEvery  = 25 * time.Second // people.js: who of those in sight is online
+	roleEvery     = 30 * time.Second // main.js
+	recountWithin = 10 * time.Second // waiting.js: after a return
+	exactUnread   = 50               // unread.js
+	peopleShown   = 20
 )
 
 // page is one person's open page. people_connection.go keeps its socket.
@@ -154,7 +156,25 @@ func (p *page) catchUp() {
 		p.call(`"listErased":{}`)
 		p.call(`"listMessages":{"kind":"LIST_KIND_FOLLOWED_THREADS","limit":100}`)
 		p.call("%s", historyOf(p.teams[p.shown]))
+		time.AfterFunc(rand.N(recountWithin), func() { p.locked(func() { p.fetchUnread(0) }) })
 	})
+}
+
+// fetchUnread asks for the unread messages of one room after the other. People read only the room that is in sight.
+func (p *page) fetchUnread(kind int) {
+	if kind == len(p.teams) {
+		return
+	}
+	id, limit := p.teams[kind].id, exactUnread
+	if p.seen[id] == 0 || p.visible && kind == p.shown {
+		p.fetchUnread(kind + 1)
+		return
+	}
+	if p.seen[id] > pastMessages+exactUnread {
+		limit = 1
+	}
+	query := fmt.Sprintf(`"history":{"conversation":%d,"after":%d,"limit":%d,"withoutReplies":true}`, id, pastMessages, limit)
+	p.callThen(query, func(reply) { p.fetchUnread(kind + 1) })
 }
 
 func (p *page) takePushes(pushes jsonText) {
