@@ -34,7 +34,7 @@ run_steps() {
 			return 64
 		fi
 	done
-	# The compiler, the linker and vet collect garbage only when they are large. Tests and servers keep their own settings.
+	# The compiler, the linker and vet collect garbage only when they are large.
 	GOFLAGS="$(go env GOFLAGS) '-toolexec=env GOGC=off GOMEMLIMIT=2GiB'"
 	export GOFLAGS
 	trap 'exit 130' INT
