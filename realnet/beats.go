@@ -63,8 +63,11 @@ func (l *loop) sendBeats() {
 	}
 	now := l.now()
 	if lost := l.machine.Lost(now); !slices.Equal(lost, b.lost) {
+		isNew := func(id raft.ID) bool { return !slices.Contains(b.lost, id) }
+		if slices.ContainsFunc(lost, isNew) {
+			l.announceLost()
+		}
 		b.lost = lost
-		l.announceLost()
 	}
 	if now >= b.due {
 		l.tickBeats(now)
@@ -72,10 +75,12 @@ func (l *loop) sendBeats() {
 }
 
 // announceLost tells the sessions that have no feed. They have come to ask about another server.
+// It also tells gRPC clients, whose commands may wait at a frozen leader.
 func (l *loop) announceLost() {
 	beat := l.newBeat(false)
 	for _, c := range l.conns {
-		if c.beats.every != 0 && len(c.subs) == 0 {
+		_, isStream := c.line.(*streamSession)
+		if c.beats.every != 0 && (isStream || len(c.subs) == 0) {
 			c.beat(beat)
 		}
 	}

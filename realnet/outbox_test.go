@@ -30,3 +30,14 @@ func TestTheLoopTakesOneShortFrameAtMost(t *testing.T) {
 		t.Errorf("a long frame is taken")
 	}
 }
+
+// A client that asks for beats and reads nothing makes the server keep only the last one.
+func TestBeatsDoNotPileUp(t *testing.T) {
+	var o outbox
+	for i := range uint32(2 * frameParts) {
+		o.beat(&wire.Beat{ReturnMs: i + 1})
+	}
+	if len(o.frames) != 1 || o.frames[0].Beat.ReturnMs != 2*frameParts {
+		t.Errorf("%d frames wait, the first with %v", len(o.frames), o.frames[0].Beat)
+	}
+}

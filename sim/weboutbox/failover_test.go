@@ -50,6 +50,8 @@ type page struct {
 	writes, visible bool
 	proxy           bool              // sharedName is the only address, and leads to any server; else it leads to n1
 	cookies         map[string]string // the device of each address
+	beats           bool              // servers send them
+	noStandby       bool              // an inquiry has found none that knows the device
 	failed          bool              // the outage has hit n1
 
 	memory, watch, search goja.Value // search is nil while there is none
@@ -63,6 +65,7 @@ type page struct {
 	retryAt               int
 
 	sockets, probes int
+	inquiries       int
 	workedAt        int // when a server first answered a call that was made after the outage began
 	wrong           error
 }
@@ -74,11 +77,12 @@ type event struct {
 
 var ownNames = []string{"https://n1.chat", "https://n2.chat", "https://n3.chat"}
 
-// newPage has every combination of outage, line and use in each 60 seeds.
+// newPage has every combination of outage, line and use in each 60 seeds. Every other 60 have beats.
 func newPage(script *goja.Program, seed uint64) *page {
 	p := &page{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), current: sharedName, busySince: never, workedAt: never,
 		outage: outage(seed % uint64(outages)), tripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0, visible: seed/10%3 != 2,
 		proxy: seed/30%2 == 1, cookies: map[string]string{sharedName: "ada", ownNames[0]: "ada", ownNames[1]: "ada", ownNames[2]: "ada"}}
+	p.beats = seed/60%2 == 1
 	must(p.vm.RunProgram(script))
 	p.watch, p.memory = goja.Null(), must(p.vm.RunString("({servers: [], device: '', outdated: []})"))
 	return p
@@ -214,11 +218,14 @@ func (p *page) takeStandby() {
 	p.connect(p.field(p.watch, "tripMs"))
 }
 
-func (p *page) connect(tripMs goja.Value) {
+func (p *page) connect(tripMs goja.Value) { p.connectIn(p.trips(3), tripMs) }
+
+// connectIn takes a socket that is open after ms.
+func (p *page) connectIn(ms int, tripMs goja.Value) {
 	p.sockets++
 	p.socket, p.server, p.leaving, p.lineFreeAt = p.sockets, p.serverAt(p.current), true, 0
 	p.watch = p.call("newWatch", p.now, tripMs, p.watch)
-	p.arrive(p.trips(3), func() {
+	p.arrive(ms, func() {
 		if p.cookies[p.current] != "ada" { // the server refuses the socket
 			p.drop()
 			return
@@ -226,6 +233,7 @@ func (p *page) connect(tripMs goja.Value) {
 		p.call("opened", p.watch, p.now)
 		p.open, p.search, p.leaving = true, nil, false
 		p.ask()
+		p.askForBeats()
 	})
 }
 
@@ -277,6 +285,8 @@ func (p *page) ask() {
 
 func (p *page) checkSocket() {
 	switch p.call("watchStep", p.watch, p.now).String() {
+	case "ask":
+		p.inquire()
 	case "search":
 		p.reconnect()
 	case "leave":
@@ -348,7 +358,7 @@ func (p *page) judge(tookMs int) error {
 	case p.outage != nothing && p.outage != longFrame && tookMs > within:
 		return fmt.Errorf("too slow: %d ms, want %d", tookMs, within)
 	}
-	return nil
+	return p.judgeBeats(tookMs)
 }
 
 // A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an outdated cookie.
@@ -403,6 +413,12 @@ func TestFailoverPlantedBugs(t *testing.T) {
 		{"every cookie is trusted", "trusted: atHome || ", "trusted: true || ", "takes the cookie", 2},
 		{"the search waits for all servers", "(best && rank(best, memory) === GOOD) || ", "", "too slow", 2},
 		{"a silent proxy is asked once", "SILENT_MS * 2 ** c.tries++", "GIVE_UP_MS * 2 ** c.tries++", "too slow", 32},
+		{"a late beat goes unnoticed", "watch.beatMs = watch.wantedMs", "", "too slow with beats", 22},
+		{"no standby is asked", "return 'ask'", "return ''", "too slow with beats", 12},
+		{"beats are expected of an older server", "watch.beatMs = 0", "watch.beatMs = 700", "hidden page", 20},
+		{"beats replace no probes", "!current || ", "true || ", "needless doubt", 10},
+		{"any beat will do", "!current || ", "", "never works", 13},
+		{"a beat may not be late", "LATE_MS + watch.tripMs", "0", "needless doubt", 15},
 		{"servers are not remembered", "memory.servers = answer.servers", ";", "forgotten", 1},
 	} {
 		if strings.Count(failoverSource(), bug.right) != 1 {

@@ -277,7 +277,7 @@ func how(err error) string {
 	return err.Error()
 }
 
-// stopWithin is how long a child may take; it hands over within 5 s.
+// stopWithin is how long a child may take; it hands over within 6 s.
 const stopWithin = 8 * time.Second
 
 // stop ends the children, one after the other, so that each hands over to those that remain.

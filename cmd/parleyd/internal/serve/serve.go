@@ -60,7 +60,7 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 		Use:   "serve --data DIR",
 		Short: "Run a server in the foreground",
 		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
-			"answers open requests, and exits. Logs go to standard error.\n\n" +
+			"moves its clients away, answers open requests, and exits within 8 s. Logs go to standard error.\n\n" +
 			"The server remembers --listen, --advertise, --web, --web-cert, --web-key, --web-url, --web-name, --domain-listen,\n" +
 			"--metrics and its backups, once they work. Each start logs them, and how to end each: with off, or default.\n" +
 			"All other flags hold for one start, such as --insecure, --diary, --profiles, --peer and --web-proxy.",

@@ -1,0 +1,65 @@
+//go:build unix && nightly
+
+package browser
+
+import (
+	"syscall"
+	"testing"
+
+	"parley/core/chat"
+)
+
+// watchSockets notes new sockets, and waits until the page's own has brought a beat. It makes searches hang, so that only
+// the word of a standby can move the page.
+const watchSockets = `await new Promise((resolve) => {
+	const { send } = WebSocket.prototype;
+	window.sockets = [];
+	window.fetch = () => new Promise(() => {});
+	WebSocket.prototype.send = function (text) {
+		if (!sockets.includes(this)) {
+			sockets.push(this);
+			this.addEventListener('message', ({ data }) => JSON.parse(data).beat && resolve(this.beats = true));
+		}
+		send.call(this, text);
+	};
+	Object.defineProperty(document, 'hidden', { value: $[0] });
+	document.dispatchEvent(new Event('visibilitychange'));
+})`
+
+func openWithStandbys(c *cluster, hidden bool) *tab {
+	p := open(c.t, c.pageOf(3)).signUp("ada")
+	p.until("JSON.parse(localStorage.servers).servers.length === 3")
+	value[bool](p, watchSockets, hidden)
+	return p
+}
+
+// A page, visible or hidden, stays on its second socket once that says that its frozen server is lost.
+func TestPageLeavesAnAnnouncedServer(t *testing.T) {
+	for name, hidden := range map[string]bool{"visible": false, "hidden": true} {
+		t.Run(name, func(t *testing.T) {
+			c := startCluster(t, 3)
+			bob, p := c.person(chat.Signup{Name: "bob"}), openWithStandbys(c, hidden)
+			frozen := c.pid(value[int](p, "(await importFile('lib/state.js')).state.hello.id"))
+			check(t, syscall.Kill(frozen, syscall.SIGSTOP))
+			defer func() { check(t, syscall.Kill(frozen, syscall.SIGCONT)) }()
+			bob.say("ada", "still there?")
+			p.until("document.title.includes('1') && sockets.at(-1) !== sockets[0]")
+		})
+	}
+}
+
+// A page whose line holds back frames asks a standby, and stays with its healthy server.
+func TestSlowPageStaysWithAHealthyServer(t *testing.T) {
+	p := openWithStandbys(startCluster(t, 3), false)
+	value[bool](p, `await new Promise((resolve) => {
+		const [own] = sockets, { onmessage } = own, held = [];
+		own.onmessage = (event) => held.push(event);
+		const poll = setInterval(() => {
+			if (!sockets[1]?.beats) return;
+			clearInterval(poll);
+			if (own.onmessage) held.forEach(own.onmessage = onmessage);
+			resolve(true);
+		}, 10);
+	})`)
+	p.until("sockets[1].readyState === WebSocket.CLOSED && sockets[0].readyState === WebSocket.OPEN")
+}

@@ -1,0 +1,59 @@
+package web
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
+)
+
+// Beats say that the server is current, and name another server while that is lost.
+func TestBeatsAnnounceALostServer(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := start(t, Config{}, realnettest.Options{Size: 3})
+	leader := c.Leader()
+	s := visit(t, c, (leader+1)%3).signUp("ada").socket()
+	s.write(`{"beats":{"everyMs":1}}`)
+	s.readUntil(`"current":true,"lost":[]`)
+	c.Abort(leader)
+	s.readUntil(fmt.Sprintf(`"current":true,"lost":[%d]`, leader+1))
+	c.Restart(leader)
+	s.readUntil(`"current":true,"lost":[]`)
+}
+
+// A server that drains is not ready. It closes a socket without a reason, so that a page of any version takes its
+// standby, and it serves the others meanwhile.
+func TestPlannedStopMovesPages(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	o := realnettest.Options{Size: 3}
+	o.Tuning.DrainAbove, o.Tuning.DrainEvery = 1, time.Hour
+	c := start(t, Config{}, o)
+	leader := c.Leader()
+	v := visit(t, c, leader).signUp("ada")
+	stays, goes := v.socket(), v.socket()
+	for _, s := range []*testSocket{stays, goes} {
+		s.write(`{"attaches":[{"sub":1}],"beats":{"everyMs":1}}`)
+		s.readUntil(`"current":true,"lost":[]`)
+	}
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	stopping.Go(func() { c.Stop(leader) })
+	var last string
+	for _, frame, err := goes.Read(goes.ctx); err == nil; _, frame, err = goes.Read(goes.ctx) {
+		last = string(frame)
+		if strings.Contains(last, "WHY_") || strings.Contains(last, `"error"`) {
+			t.Errorf("the page is given a reason: %s", last)
+		}
+	}
+	contains(t, last, `"current":false`, `"returnMs":0`)
+	v.want(http.StatusServiceUnavailable, "GET", readyPath, "")
+	contains(t, stays.call(`"whoami":{}`), `"name":"ada"`)
+	_ = stays.CloseNow() // so the server need not wait for its turn
+}

@@ -1,0 +1,75 @@
+//go:build slow || nightly
+
+package weboutbox
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/dop251/goja"
+)
+
+// askForBeats has the socket's server send them for as long as the page stays.
+func (p *page) askForBeats() {
+	socket, everyMs := p.socket, p.due("wantBeats", p.watch, p.visible)
+	var send func()
+	send = func() {
+		if p.socket != socket || !p.beats {
+			return
+		}
+		beat := map[string]any{"current": p.outageOf(p.server) != noMajority, "returnMs": 0}
+		p.frame(p.trips(1)/2, func() { p.call("beatHeard", p.watch, p.now, beat, p.busySince != never) })
+		p.after(everyMs, send)
+	}
+	send()
+}
+
+// inquire asks a standby, which confirms the loss of a frozen server.
+func (p *page) inquire() {
+	p.inquiries++
+	socket, address := p.socket, p.call("standby", p.memory, ownNames[p.server], p.random.Float64())
+	if goja.IsUndefined(address) || p.cookies[address.String()] != "ada" {
+		p.noStandby = true
+		return
+	}
+	p.after(p.trips(4), func() {
+		if p.socket == socket && p.outageOf(p.server) == frozen {
+			p.current = address.String()
+			p.connectIn(0, p.field(p.watch, "tripMs"))
+		}
+	})
+}
+
+// judgeBeats has the stricter demands on a page whose servers send beats.
+func (p *page) judgeBeats(tookMs int) error {
+	within := 5500 + 15*p.tripMs
+	if p.visible {
+		within = 1300 + 15*p.tripMs
+	}
+	if p.noStandby { // it searches after all
+		within += 1200 + 1600
+	}
+	switch {
+	case !p.beats:
+	case p.outage == nothing && p.inquiries+max(0, p.probes-3) > 0:
+		return fmt.Errorf("needless doubt: %d probes and %d inquiries", p.probes, p.inquiries)
+	case p.outage == frozen && tookMs > within:
+		return fmt.Errorf("too slow with beats: %d ms, want %d", tookMs, within)
+	}
+	return nil
+}
+
+// Hidden pages return within the time that their server has named, and after the visible ones.
+func TestReturnDelayFollowsTheBeat(t *testing.T) {
+	p := newPage(compile(failoverSource()), 0)
+	watch := p.call("newWatch", 0, 0, nil)
+	got := []int{p.due("returnDelay", watch, false, 1)}
+	p.call("beatHeard", watch, 0, map[string]any{"returnMs": 1000}, false)
+	for _, visible := range []bool{true, false} {
+		got = append(got, p.due("returnDelay", watch, visible, 0), p.due("returnDelay", watch, visible, 1))
+	}
+	if want := []int{4050, 50, 150, 250, 1050}; !slices.Equal(got, want) {
+		t.Errorf("delays are %v, want %v", got, want)
+	}
+}
