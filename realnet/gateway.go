@@ -115,7 +115,7 @@ func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text)
 // Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do not count
 // for its address; their sessions count for the address given to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
-	return gatewayListener{guestListener{proxyListener{l, isProxy}, g.server.guests}, g}
+	return gatewayListener{guestListener{proxyListener{awaitedListener{l}, isProxy}, g.server.guests}, g}
 }
 
 type gatewayListener struct {
@@ -175,6 +175,20 @@ func (c *GatewayConn) Flush() error { return c.spiller.Flush() }
 
 // Hold counts so many bytes more, or fewer, against Limits.Buffers.
 func (c *GatewayConn) Hold(bytes int) { c.guest.hold(bytes) }
+
+// awaitedListener drops connections whose clients gave up while they stood in the kernel's queue. Otherwise each would
+// take a turn and a handshake, and a long queue would never get shorter.
+type awaitedListener struct{ net.Listener }
+
+func (l awaitedListener) Accept() (net.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil || !socket.Abandoned(conn) {
+			return conn, err
+		}
+		_ = conn.Close()
+	}
+}
 
 // proxyListener gives each connection of a proxy an address that it shares with no other.
 type proxyListener struct {

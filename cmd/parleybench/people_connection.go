@@ -245,7 +245,7 @@ func (p *page) receive(f frame) {
 	}
 	if f.beat != nil {
 		spread := time.Duration(f.beat.number(`"returnMs":`)) * time.Millisecond
-		p.step(pagerules.Beat{Current: f.beat.after(`"current":true`) != nil, Return: spread})
+		p.step(pagerules.Beat{Current: f.beat.after(`"current":true`) != nil, Return: spread, Lost: len(f.lost())})
 	}
 	answered := p.takeAnswered(f)
 	p.step(pagerules.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})

@@ -70,9 +70,12 @@ func skimFrame(text jsonText) (f frame) {
 }
 
 // namesLost says whether the frame's beat names the server at a place. The benchmark's servers have the ids 1 to 3.
-func (f frame) namesLost(place int) bool {
+func (f frame) namesLost(place int) bool { return bytes.ContainsRune(f.lost(), rune('1'+place)) }
+
+// lost has a digit for each server that the beat names.
+func (f frame) lost() []byte {
 	list, _, _ := bytes.Cut(f.beat.after(`"lost":[`), []byte("]"))
-	return bytes.ContainsRune(list, rune('1'+place))
+	return bytes.ReplaceAll(list, []byte(","), nil)
 }
 
 // reply is the replies of a frame, from the class of one of them on.

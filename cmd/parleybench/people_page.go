@@ -155,8 +155,9 @@ func (p *page) catchUp() {
 	p.callThen(`"listConversations":{"groups":true}`, func(reply) {
 		p.call(`"listErased":{}`)
 		p.call(`"listMessages":{"kind":"LIST_KIND_FOLLOWED_THREADS","limit":100}`)
-		p.call("%s", historyOf(p.teams[p.shown]))
-		time.AfterFunc(rand.N(recountWithin), func() { p.locked(func() { p.fetchUnread(0) }) })
+		yield := p.rules.Yield() // afterRush in connection.js
+		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.teams[p.shown], 0) })
+		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(recountWithin), func() { p.locked(func() { p.fetchUnread(0) }) })
 	})
 }
 

@@ -17,11 +17,11 @@ const (
 	acceptCrowd  = 200 // sessions. With fewer, no connection waits
 	busyRunnable = 4   // for each processor
 	busyQueued   = 32
-	acceptAgain  = 500 * time.Microsecond
+	acceptAgain  = time.Millisecond
 
-	// Those behind a connection wait too. If they wait for over a second, they give up and queue again, and their
-	// abandoned connections still take a turn. So even a busy server must accept them as fast as they return.
-	acceptWithin = 2 * time.Millisecond
+	// Those behind a connection wait too. If they wait for long, they give up and search, which takes several
+	// connections. So even two busy servers must together accept them about as fast as they return.
+	acceptWithin = 6 * time.Millisecond
 )
 
 // AcceptPause lets the work of connected clients go before a new connection, which has waited so long at the head of

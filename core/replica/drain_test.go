@@ -44,7 +44,7 @@ func TestDrainWaitsOnlyIfThatHelps(t *testing.T) {
 	}
 }
 
-// Only a crowded and busy server makes a connection wait, and even that accepts them as fast as hidden pages return.
+// Only a crowded and busy server makes a connection wait, and even two of those accept them as fast as hidden pages return.
 func TestAdmissionKeepsUpWithReturns(t *testing.T) {
 	for p, waits := range map[replica.Pressure]bool{
 		{Sessions: 10, Processors: 2, Runnable: 500}:   false,
@@ -56,7 +56,7 @@ func TestAdmissionKeepsUpWithReturns(t *testing.T) {
 		for replica.AcceptPause(p, waited) > 0 && waited < time.Second {
 			waited += replica.AcceptPause(p, waited)
 		}
-		if waited > 0 != waits || waited*time.Duration(p.Sessions) > replica.ReturnWindow(p.Sessions) {
+		if waited > 0 != waits || waited*time.Duration(p.Sessions/2) > replica.ReturnWindow(p.Sessions) {
 			t.Errorf("%+v: a connection waits %v", p, waited)
 		}
 	}

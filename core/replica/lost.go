@@ -38,7 +38,7 @@ const (
 	lostAfter      = 2
 	tellLostEvery  = 5
 	believeLostFor = 3 * tellLostEvery
-	holdFeedsFor   = 12 // without a spare, from the last contact with a majority
+	holdFeedsFor   = 12 // without a spare or during an election, from the last contact with a majority
 )
 
 // Lost lists the members that the cluster goes on without. It is empty while this replica hears no majority itself.
@@ -164,10 +164,20 @@ func (m *Machine) othersSuffice() bool {
 // feedsEndAt is when a replica that knows no leader sends its readers elsewhere.
 func (m *Machine) feedsEndAt() time.Duration {
 	at := m.feeds.leaderlessSince + m.cfg.Raft.Base
-	if m.losses.noSpare {
+	if m.losses.noSpare || m.electionUnderWay() {
 		return max(at, m.contact+holdFeedsFor*m.cfg.Raft.Base)
 	}
 	return at
+}
+
+// electionUnderWay says that a majority was heard around the loss of the leader, or since. So this replica is not cut
+// off, and a vote may just be waiting for a disk.
+func (m *Machine) electionUnderWay() bool {
+	l, since := &m.losses, m.feeds.leaderlessSince-m.cfg.Raft.Base/2
+	return m.cfg.TrackLost && m.raft.Members().Quorum(func(id raft.ID) bool {
+		heardSince := func(h lastHeard) bool { return h.member == id && h.at > since }
+		return id == m.cfg.Raft.ID || !l.has(id) && slices.ContainsFunc(l.heard, heardSince)
+	})
 }
 
 func (l *losses) summary() string {

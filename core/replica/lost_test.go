@@ -95,6 +95,20 @@ func TestShortStallWithoutASpareKeepsFeeds(t *testing.T) {
 	}
 }
 
+// Followers keep their feeds through a slow election after the leader has frozen, but not for ever.
+func TestSlowElectionKeepsFeeds(t *testing.T) {
+	c, _ := withReaders(t, trackLost)
+	c.loses = func(m *replica.PeerMessage) bool {
+		return m.From == 1 || m.To == 1 || m.Raft != nil && m.Raft.Kind == raft.VoteReply
+	}
+	for _, want := range []int{1, 0} {
+		c.pass(1200 * time.Millisecond)
+		if c.feeds(1) != want {
+			t.Errorf("at %v, n2 has %d feeds", c.now, c.feeds(1))
+		}
+	}
+}
+
 // A leader that is cut off lets its readers go, even if it has wrongly taken a member for dead before.
 func TestCutOffLeaderEndsItsFeeds(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -18,6 +18,8 @@ const (
 	hiddenBeat   = 4900 * time.Millisecond
 	lateAfter    = 500 * time.Millisecond
 	hiddenReturn = 4 * time.Second
+	rushFor      = 20 * time.Second
+	rushReturns  = 4
 )
 
 // VisibleBeat is the time between the beats that a visible page asks for.
@@ -45,10 +47,15 @@ type watch struct {
 	beat     time.Duration // the same, once the server has sent one
 	inquired bool          // a standby was asked about this silence
 	spread   time.Duration // of the return of hidden pages
+
+	crowd     time.Duration // the last spread above 0
+	rushUntil time.Duration
+	lost      int // servers, as far as beats have told
 }
 
 func newWatch(now, trip time.Duration, last watch) watch {
 	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes, spread: hiddenReturn}
+	w.crowd, w.rushUntil = last.crowd, now+rushFor
 	if last.phase == suspected {
 		w.strikes = min(w.strikes+1, maxStrikes)
 	}
@@ -83,6 +90,18 @@ func (w *watch) wantBeats(visible bool) time.Duration {
 
 func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
 	w.beat, w.spread = w.wanted, b.Return
+	if b.Return > 0 {
+		w.crowd = b.Return
+	}
+	if b.Lost > w.lost {
+		w.expectRush(now)
+	}
+	if b.Current && b.Lost == 0 {
+		w.rushUntil = 0
+	}
+	if b.Current || b.Lost > 0 {
+		w.lost = b.Lost
+	}
 	if !b.Current || w.phase != well {
 		return
 	}
@@ -92,11 +111,15 @@ func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
 	w.since = now
 }
 
+func (w *watch) expectRush(now time.Duration) { w.rushUntil = now + rushFor }
+
+func (w *watch) rush() time.Duration { return max(0, min(w.rushUntil-w.heard, rushReturns*w.crowd)) }
+
 func (w *watch) lateAt() time.Duration {
 	if w.beat == 0 || w.inquired {
 		return Never
 	}
-	return w.heard + w.beat + (lateAfter+w.trip)<<w.strikes
+	return w.heard + w.beat + (lateAfter+w.trip)<<w.strikes + w.rush()
 }
 
 func (w *watch) suspectAt() time.Duration { return max(w.since, w.heard) + w.patience(1) }
@@ -115,7 +138,7 @@ func (w *watch) probeAnswered(now time.Duration, busy bool) {
 }
 
 func (w *watch) patience(trips time.Duration) time.Duration {
-	return (basePatience + trips*w.trip) << w.strikes
+	return (basePatience+trips*w.trip)<<w.strikes + w.rush()
 }
 
 func (w *watch) due(busySince time.Duration, visible bool) time.Duration {

@@ -32,6 +32,7 @@ type (
 	Beat struct {
 		Current bool
 		Return  time.Duration
+		Lost    int // how many servers it names
 	}
 
 	// Lost says that a beat on the inquiry names the page's server as lost.

@@ -56,6 +56,15 @@ func (p *Page) Standby() int { return p.standby }
 // Online says whether the page has a feed, as far as it knows.
 func (p *Page) Online() bool { return p.online }
 
+// Yield is about how long the page lets others go first. After a return it rereads its open conversation after half to
+// one and a half times that.
+func (p *Page) Yield() time.Duration {
+	if p.cfg.Visible {
+		return 0
+	}
+	return p.watch.rush()
+}
+
 // Step takes one input. It never blocks and never fails.
 func (p *Page) Step(now time.Duration, in Input, out *Output) {
 	p.now = now
@@ -127,6 +136,9 @@ func (p *Page) checkSocket(out *Output) {
 		w.inquired = true
 		p.standby, p.inquiring = p.pickStandby()
 		out.Inquire = p.inquiring
+		if p.inquiring {
+			w.expectRush(p.now)
+		}
 	case w.phase == well:
 		w.probe(p.now)
 		out.Probe = true
@@ -169,7 +181,7 @@ func (p *Page) receive(f Frame, out *Output) {
 	if f.Probe != NoAnswer {
 		p.watch.probeAnswered(p.now, p.busySince != Never)
 	}
-	if f.Probe == NotReady {
+	if f.Probe == NotReady && p.watch.rush() == 0 {
 		p.abandon(out)
 	}
 	if f.Ended {
@@ -200,7 +212,7 @@ func (p *Page) drop(out *Output) {
 	p.endInquiry(out)
 	out.Close = out.Close || p.hasSocket
 	p.hasSocket, p.online, p.busySince = false, false, Never
-	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second)
+	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second) + p.Yield()
 	p.failures++
 	p.retryAt, p.toStandby = p.now+pause/2+p.partOf(pause), false
 }

@@ -27,6 +27,35 @@ func TestBeatsAnnounceALostServer(t *testing.T) {
 	s.readUntil(`"current":true,"lost":[]`)
 }
 
+// endsWithoutReason gives the last frame.
+func (s *testSocket) endsWithoutReason() (last string) {
+	for _, frame, err := s.Read(s.ctx); err == nil; _, frame, err = s.Read(s.ctx) {
+		last = string(frame)
+		if strings.Contains(last, "WHY_") || strings.Contains(last, `"error"`) {
+			s.t.Fatalf("the page is given a reason: %s", last)
+		}
+	}
+	check(s.t, s.ctx.Err())
+	return last
+}
+
+// A server with many pages that loses its majority lets them go as after a crash.
+func TestCutOffServerSendsPagesToTheirStandby(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := start(t, Config{}, realnettest.Options{Size: 3})
+	v := visit(t, c, 0).signUp("ada")
+	for range searchingPages {
+		v.socket().call(`"whoami":{}`)
+	}
+	s := v.socket()
+	s.write(`{"attaches":[{"sub":1}]}`)
+	s.readUntil(`"attached":[{`)
+	c.Abort(1)
+	c.Abort(2)
+	s.endsWithoutReason()
+}
+
 // A server that drains is not ready. It closes a socket without a reason, so that a page of any version takes its
 // standby, and it serves the others meanwhile.
 func TestPlannedStopMovesPages(t *testing.T) {
@@ -45,14 +74,7 @@ func TestPlannedStopMovesPages(t *testing.T) {
 	var stopping sync.WaitGroup
 	defer stopping.Wait()
 	stopping.Go(func() { c.Stop(leader) })
-	var last string
-	for _, frame, err := goes.Read(goes.ctx); err == nil; _, frame, err = goes.Read(goes.ctx) {
-		last = string(frame)
-		if strings.Contains(last, "WHY_") || strings.Contains(last, `"error"`) {
-			t.Errorf("the page is given a reason: %s", last)
-		}
-	}
-	contains(t, last, `"current":false`, `"returnMs":0`)
+	contains(t, goes.endsWithoutReason(), `"current":false`, `"returnMs":0`)
 	v.want(http.StatusServiceUnavailable, "GET", readyPath, "")
 	contains(t, stays.call(`"whoami":{}`), `"name":"ada"`)
 	_ = stays.CloseNow() // so the server need not wait for its turn

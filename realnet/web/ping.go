@@ -35,6 +35,9 @@ func (t *traffic) writes(bytes int) {
 	t.arrived.postpone(time.Duration(bytes) * time.Second / slowestLine)
 }
 
+// lags says that a slow line may be far behind. Its feed is then closed through no fault of the server.
+func (t *traffic) lags() bool { return time.Until(t.arrived.get()) > mostBacklog }
+
 // moment is when something has last happened. It is safe for concurrent use.
 type moment struct {
 	mu sync.Mutex

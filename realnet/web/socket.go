@@ -85,7 +85,10 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 			defer tellServers()
 		}
 		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) {
-			return p.sendAway(f)
+			return p.sendAway(f, &wire.Beat{}) // its turn has come, so a hidden page need not wait
+		}
+		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > searchingPages && !p.traffic.lags() {
+			return p.sendAway(f, f.Beat)
 		}
 		if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
 			return err
@@ -99,12 +102,17 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	running.Wait()
 }
 
+// searchingPages is how many may search at once. If a server with more loses its majority, they go as after a crash.
+const searchingPages = 32
+
+func isPlainResume(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_RESUME && c.GetBy() == "" }
+
 var errMoved = errors.New("the page is to go to another server")
 
-// sendAway writes a page's last frame before a planned stop. It gives no reason: a page of any version would then
-// search, which costs more than its standby. The beat tells a hidden page not to wait, because its turn has come.
-func (p *relay) sendAway(f *wire.ServerFrame) error {
-	last := &wire.ServerFrame{Hello: f.Hello, Attached: f.Attached, Pushes: f.Pushes, Replies: f.Replies, Beat: &wire.Beat{}}
+// sendAway writes a page's last frame. It gives no reason: a page of any version would then search, which costs more
+// than its standby.
+func (p *relay) sendAway(f *wire.ServerFrame, beat *wire.Beat) error {
+	last := &wire.ServerFrame{Hello: f.Hello, Attached: f.Attached, Pushes: f.Pushes, Replies: f.Replies, Beat: beat}
 	return cmp.Or(p.writeFrame(last), errMoved)
 }
 

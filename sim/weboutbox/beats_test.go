@@ -18,7 +18,7 @@ func (p *page) askForBeats() {
 		if p.socket != socket || !p.beats {
 			return
 		}
-		beat := map[string]any{"current": p.outageOf(p.server) != noMajority, "returnMs": 0}
+		beat := map[string]any{"current": p.outageOf(p.server) != noMajority, "lost": []any{}, "returnMs": 0}
 		p.frame(p.trips(1)/2, func() { p.call("beatHeard", p.watch, p.now, beat, p.busySince != never) })
 		p.after(everyMs, send)
 	}
@@ -60,12 +60,26 @@ func (p *page) judgeBeats(tookMs int) error {
 	return nil
 }
 
+// A page that leaves a crowded server gives the next one more time, until that says that all is well.
+func TestPatienceInARush(t *testing.T) {
+	p := newPage(compile(failoverSource()), 0)
+	calm := map[string]any{"current": true, "lost": []any{}, "returnMs": 1000}
+	first := p.call("newWatch", 0, 0, nil)
+	p.call("beatHeard", first, 0, calm, false)
+	next := p.call("newWatch", 0, 0, first)
+	during := p.due("watchDue", next, map[string]any{})
+	p.call("beatHeard", next, 0, calm, false)
+	if after := p.due("watchDue", next, map[string]any{}); during != 5200 || after != 1200 {
+		t.Errorf("the page waits %d ms, and later %d", during, after)
+	}
+}
+
 // Hidden pages return within the time that their server has named, and after the visible ones.
 func TestReturnDelayFollowsTheBeat(t *testing.T) {
 	p := newPage(compile(failoverSource()), 0)
 	watch := p.call("newWatch", 0, 0, nil)
 	got := []int{p.due("returnDelay", watch, false, 1)}
-	p.call("beatHeard", watch, 0, map[string]any{"returnMs": 1000}, false)
+	p.call("beatHeard", watch, 0, map[string]any{"lost": []any{}, "returnMs": 1000}, false)
 	for _, visible := range []bool{true, false} {
 		got = append(got, p.due("returnDelay", watch, visible, 0), p.due("returnDelay", watch, visible, 1))
 	}

@@ -230,7 +230,8 @@ func (w *twins) deliverFrame(s *twinSocket) {
 	var fields string
 	if w.oneIn(2) {
 		b := pagerules.Beat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
-		fields = fmt.Sprintf("beat: {current: %t, lost: [], returnMs: %d}, ", b.Current, b.Return.Milliseconds())
+		b.Lost = w.random.IntN(5) / 3
+		fields = fmt.Sprintf("beat: {current: %t, lost: Array(%d), returnMs: %d}, ", b.Current, b.Lost, b.Return.Milliseconds())
 		w.step(b)
 	}
 	switch {

@@ -1,4 +1,4 @@
-//go:build unix && nightly
+//go:build unix && (slow || nightly)
 
 package browser
 
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/tier"
 )
 
 // watchSockets notes new sockets, and waits until the page's own has brought a beat. It makes searches hang, so that only
@@ -35,6 +36,7 @@ func openWithStandbys(c *cluster, hidden bool) *tab {
 
 // A page, visible or hidden, stays on its second socket once that says that its frozen server is lost.
 func TestPageLeavesAnAnnouncedServer(t *testing.T) {
+	tier.Nightly(t, "page")
 	for name, hidden := range map[string]bool{"visible": false, "hidden": true} {
 		t.Run(name, func(t *testing.T) {
 			c := startCluster(t, 3)
@@ -50,6 +52,7 @@ func TestPageLeavesAnAnnouncedServer(t *testing.T) {
 
 // A page whose line holds back frames asks a standby, and stays with its healthy server.
 func TestSlowPageStaysWithAHealthyServer(t *testing.T) {
+	tier.Nightly(t, "page")
 	p := openWithStandbys(startCluster(t, 3), false)
 	value[bool](p, `await new Promise((resolve) => {
 		const [own] = sockets, { onmessage } = own, held = [];

@@ -3,7 +3,7 @@
 import { layerOpened } from './lib/back.js';
 import { $, closeDialog, el, fill, isolated, removeAccountFromDocument, showError } from './lib/dom.js';
 import { emit, firstScreen, on, sleep, state, teamName } from './lib/state.js';
-import { call, check, connect, forgetAhead, isSignedOut, request } from './net/connection.js';
+import { afterRush, call, check, connect, forgetAhead, isSignedOut, request } from './net/connection.js';
 import { explain } from './net/refusals.js';
 import { startSender, unsentTexts } from './net/sender.js';
 import { renewCookies } from './net/servers.js';
@@ -157,7 +157,7 @@ async function catchUp() {
   banner();
   if (!state.open) return openAddress();
   emit('listed');
-  emit('reconnected');
+  afterRush(() => emit('reconnected'));
 }
 
 // openAddress lets the first messages have the line and the processor before anything else.

@@ -3,7 +3,7 @@
 
 /** @import { Facts, Followed, Sign } from './signs.js' */
 import { emit, knowsLevel7, on, sleep, state } from '../lib/state.js';
-import { ask } from '../net/connection.js';
+import { afterRush, ask } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { onActivity, takeActivity, tell } from './activity.js';
 import { choiceOf, choose } from './choices.js';
@@ -156,7 +156,7 @@ on('seen', (replies) => {
 });
 
 on('listed', () => {
-  if (hasListed) setTimeout(askAgain, RETURN_MS * Math.random());
+  if (hasListed) afterRush(() => setTimeout(askAgain, RETURN_MS * Math.random()));
   hasListed = true;
   loadDrafts();
   loadThreads();

@@ -7,12 +7,14 @@ import { emit, knowsLevel7, position, sleep, state } from '../lib/state.js';
 import {
   VISIBLE_BEAT_MS,
   beatHeard,
+  expectRush,
   heard,
   isSignedOut,
   newWatch,
   opened,
   probeAnswered,
   returnDelay,
+  rushMs,
   wantBeats,
   watchDue,
   watchStep,
@@ -175,7 +177,8 @@ function turnToStandby() {
 // inquire opens a second socket, on which a standby tells which servers are lost. If the page's is, it stays there.
 function inquire() {
   const address = pickStandby(own);
-  if (!address) return;
+  if (!address || !watch) return;
+  expectRush(watch, performance.now());
   const second = (inquiry = new WebSocket(socketURL(address)));
   /** @type {Hello | undefined} */
   let hello;
@@ -256,6 +259,24 @@ function endSearch() {
   search = null;
 }
 
+// yieldMs is about how long a hidden page lets others go first.
+const yieldMs = () => (document.hidden && watch ? rushMs(watch) : 0);
+
+/**
+ * afterRush is for questions about what nobody sees. They wait until the other pages are back, or this one is shown.
+ * @param {() => void} action
+ */
+export function afterRush(action) {
+  if (!yieldMs()) return action();
+  const late = setTimeout(run, yieldMs() * (0.5 + Math.random()));
+  document.addEventListener('visibilitychange', run);
+  function run() {
+    clearTimeout(late);
+    document.removeEventListener('visibilitychange', run);
+    action();
+  }
+}
+
 function drop(why = 'The connection is lost.') {
   if (socket) {
     socket.onopen = socket.onmessage = socket.onclose = null;
@@ -267,7 +288,7 @@ function drop(why = 'The connection is lost.') {
   state.online = false;
   for (const { answer } of calls.values()) answer(LOST);
   if (over) return;
-  after(Math.min(100 * 2 ** failures++, 2000) * (0.5 + Math.random()), reconnect);
+  after((Math.min(100 * 2 ** failures++, 2000) + yieldMs()) * (0.5 + Math.random()), reconnect);
   emit('offline', why);
 }
 

@@ -23,13 +23,18 @@ const HIDDEN_BEAT_MS = 4900;
 const LATE_MS = 500; // beyond the round trip
 const HIDDEN_RETURN_MS = 4000; // for a server that sends no beats
 
+// When a server with many pages goes, there is a rush on the others. They are slow for a while, and each search would
+// make them slower. So in a rush a page is more patient, by a multiple of the time that all need to return.
+const RUSH_MS = 20000;
+const RUSH_RETURNS = 4;
+
 /** @typedef {ReturnType<typeof newWatch>} Watch */
 
 /**
  * newWatch is for a socket that begins to open. tripMs is how long its server took to answer the search.
  * @param {number} now
  * @param {number} tripMs
- * @param {{strikes: number, phase: string} | null} last that of the socket before
+ * @param {{strikes: number, phase: string, crowdMs: number} | null} last that of the socket before
  */
 export function newWatch(now, tripMs, last) {
   /**
@@ -48,6 +53,9 @@ export function newWatch(now, tripMs, last) {
     beatMs: 0, // the same, once the server has sent one
     inquired: false, // a standby was asked about this silence
     returnMs: HIDDEN_RETURN_MS,
+    crowdMs: last?.crowdMs ?? 0, // the last returnMs above 0 that any server has named
+    rushUntil: now + RUSH_MS,
+    lost: 0, // servers, as far as beats have told
   };
 }
 
@@ -89,16 +97,28 @@ export function wantBeats(watch, visible) {
  * beatHeard follows heard, for a frame with a beat. One that is current does for a probe.
  * @param {Watch} watch
  * @param {number} now
- * @param {{current: boolean, returnMs: number}} beat
+ * @param {{current: boolean, lost: number[], returnMs: number}} beat
  * @param {boolean} busy a call is open
  */
-export function beatHeard(watch, now, { current, returnMs }, busy) {
+export function beatHeard(watch, now, { current, lost, returnMs }, busy) {
   watch.beatMs = watch.wantedMs;
   watch.returnMs = returnMs;
+  watch.crowdMs = returnMs || watch.crowdMs;
+  if (lost.length > watch.lost) expectRush(watch, now);
+  if (current && lost.length === 0) watch.rushUntil = 0;
+  if (current || lost.length > 0) watch.lost = lost.length;
   if (!current || watch.phase !== 'well') return;
   if (!busy) watch.strikes = 0;
   watch.since = now;
 }
+
+/** @param {Watch} watch @param {number} now */
+export function expectRush(watch, now) {
+  watch.rushUntil = now + RUSH_MS;
+}
+
+/** rushMs is how much longer the page waits for everything. @param {Watch} watch */
+export const rushMs = (watch) => Math.max(0, Math.min(watch.rushUntil - watch.heard, RUSH_RETURNS * watch.crowdMs));
 
 /** lateAt is when a silence becomes worth asking a standby about. @param {Watch} watch */
 function lateAt(watch) {
@@ -107,7 +127,7 @@ function lateAt(watch) {
 }
 
 /** @param {Watch} watch @param {number} ms */
-const stretched = (watch, ms) => ms * 2 ** watch.strikes;
+const stretched = (watch, ms) => ms * 2 ** watch.strikes + rushMs(watch);
 
 /** @param {Watch} watch @param {number} trips */
 const patience = (watch, trips) => stretched(watch, PATIENCE_MS + trips * watch.tripMs);
@@ -131,6 +151,7 @@ export function probeAnswered(watch, now, code, busy) {
   watch.tripMs = (watch.tripMs + Math.min(now - watch.asked, MAX_TRIP_MS)) / 2;
   if (!busy) watch.strikes = 0;
   enter(watch, 'well', now);
+  if (rushMs(watch) > 0) return true; // one that is cut off ends the feed by itself
   return code !== 'E_UNAVAILABLE' && code !== 'E_NOT_LEADER';
 }
 
