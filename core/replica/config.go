@@ -67,7 +67,7 @@ type Config struct {
 	CountQueued bool          // only room events that are still in a reader's queue hurry its acknowledgement
 
 	DrainAbove int           // feeds that the other servers take at once, so that Drain is Resign; 0: 32
-	DrainEvery time.Duration // Drain moves a connection so often, or faster to end in time; 0: 4 ms
+	DrainEvery time.Duration // Drain moves a connection so often, or faster to end in time; 0: 8 ms
 }
 
 func (c Config) withDefaults() Config {
@@ -91,7 +91,7 @@ func (c Config) withDefaults() Config {
 	c.FileCache = cmp.Or(c.FileCache, 1<<30)
 	c.PurgeAfter = cmp.Or(c.PurgeAfter, 2*time.Minute)
 	c.DrainAbove = cmp.Or(c.DrainAbove, 32)
-	c.DrainEvery = cmp.Or(c.DrainEvery, 4*time.Millisecond)
+	c.DrainEvery = cmp.Or(c.DrainEvery, 8*time.Millisecond)
 	c.Raft.Base = cmp.Or(c.Raft.Base, 200*time.Millisecond)
 	return c
 }

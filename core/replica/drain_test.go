@@ -10,7 +10,7 @@ import (
 // A draining leader hands over first. It moves its readers evenly and in time, serves the rest, and takes no new ones.
 func TestDrainMovesReadersOneByOne(t *testing.T) {
 	const feeds = 100
-	for every, takes := range map[time.Duration]time.Duration{0: 400 * time.Millisecond, time.Second: replica.DrainWithin} {
+	for every, takes := range map[time.Duration]time.Duration{0: 800 * time.Millisecond, time.Second: replica.DrainWithin} {
 		c, p := withReaders(t, trackLost, func(cfg *replica.Config) { cfg.DrainEvery = every })
 		c.attach(0, p, feeds-1)
 		c.step(0, replica.Drain{})
