@@ -104,6 +104,7 @@ func (ev *evidence) newCertificate(budget int, r *Report) *certificate {
 	for _, e := range ev.expires {
 		expires = append(expires, ev.expire(e))
 	}
+	expires = append(expires, ev.closingSteps()...)
 	c.record, c.sp = ev.record, c.spec(ev.record, known, loose, expires)
 	c.s = c.sp.initial()
 	all := each(known, loose, expires)
@@ -202,7 +203,7 @@ func inLog(ops iter.Seq[*operation]) []*operation {
 // besides compares operations at one position.
 func besides(a, b *operation) int {
 	switch still := a.changesNothing(); {
-	case still == b.changesNothing():
+	case still == b.changesNothing(), a.isClosing(), b.isClosing():
 		return compare(a.call, b.call)
 	case still:
 		return 1
@@ -243,7 +244,7 @@ func (c *certificate) addCandidates() {
 func (c *certificate) sharedPositions(r *Report) {
 	for i := 1; i < len(c.order); i++ {
 		a, b := c.order[i-1], c.order[i]
-		if a.place() == b.place() && !b.changesNothing() && !(a.op == opExpire && b.op == opExpire) {
+		if a.place() == b.place() && !b.changesNothing() && !b.isClosing() && !(a.op == opExpire && b.op == opExpire) {
 			r.add(Finding{PositionContract, RuleSharedPos, ids(a, b), a.place(),
 				fmt.Sprintf("%s and %s claim one position", a.name(), b.name())})
 		}

@@ -239,7 +239,7 @@ func (rec *record) anOrderIsAll(o Options) bool {
 func (ev *evidence) engines(h *History, o Options, r *Report) *ledger {
 	byNeed := !o.Certificate && !o.Search
 	positions := ev.meta.Positions == PositionsEvery
-	claimed := positions && (byNeed || o.Certificate)
+	claimed := positions && (byNeed || o.Certificate || len(ev.closings) > 0)
 	var l *ledger
 	claim := Report{Stats: r.Stats}
 	if claimed && ev.positioned(&claim) {
@@ -258,6 +258,7 @@ func (ev *evidence) engines(h *History, o Options, r *Report) *ledger {
 	}
 	switch {
 	case r.Verdict == Illegal: // an axiom has said it, and more clearly
+	case len(ev.closings) > 0: // the search has no place for them
 	case (o.Search || byNeed) && claimed && l == nil && ev.convict(h, sharePerOperation*len(ev.ops), o, r):
 	case o.Search || byNeed && l == nil:
 		if !ev.runSearch(o.budget(), l != nil, r) && l == nil {

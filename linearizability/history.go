@@ -124,7 +124,7 @@ const (
 	Push     Kind = "push"     // Sub T N Pos Kind, then by Kind: event delivered
 	Ack      Kind = "ack"      // Sub T N: events up to N are stored
 	Close    Kind = "close"    // Sub T Why: feed ended
-	Entry    Kind = "entry"    // Pos TimeMs, then Dev Dseq, or Op (expire, renew) Dev: what the log holds, in its turn; no T
+	Entry    Kind = "entry"    // Pos TimeMs, then Dev Dseq, or Op (expire, renew, logout) Dev: what the log holds, in its turn; no T
 	Phase    Kind = "phase"    // T Name: PhaseHealed, PhaseDrained or any other
 	Fault    Kind = "fault"    // T Until Kind On: annotation
 	End      Kind = "end"      // T Lines: lines before it
@@ -137,7 +137,7 @@ type Op string
 const (
 	OpSignup  Op = "signup"  // Dev Name → UID
 	OpLogin   Op = "login"   // Dev Name Takeover CloseOthers To → UID Epoch Cursor
-	OpLogout  Op = "logout"  // Dev
+	OpLogout  Op = "logout"  // Dev; in an entry: the log has closed the device without a call for that
 	OpDelete  Op = "delete"  // Dev Erase
 	OpPasswd  Op = "passwd"  // Dev CloseOthers
 	OpBlock   Op = "block"   // Dev Name → UID: what the account of that name says from now on is not for the device's account

@@ -19,6 +19,9 @@ type outcome struct {
 // step lets the operation happen now, in place, and says whether what was recorded can be its
 // answer. If not, the state may be changed in part, and is no use any more unless it is undone.
 func (sp *spec) step(s *state, st *step) (outcome, bool) {
+	if st.isClosing() {
+		return sp.logout(s, st), true
+	}
 	if st.op == opExpire {
 		sp.expire(s, st.dev)
 		return outcome{}, true

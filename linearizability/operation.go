@@ -200,6 +200,7 @@ type record struct {
 	drained uint64 // time of the last such phase, or 0
 	whole   bool   // all who took part are recorded
 
+	closings []lapse   // of devices, by entries: see closings.go
 	renewals []renewal // by entries
 	times    []logTime // of entries, where it changes; by pos
 
@@ -367,6 +368,8 @@ func (w *recordWriter) entry(l *line) {
 	switch l.Op {
 	case OpExpire:
 		r.expires = append(r.expires, lapse{l.Pos, l.TimeMs, device})
+	case OpLogout:
+		r.closings = append(r.closings, lapse{l.Pos, l.TimeMs, device})
 	case OpRenew:
 		r.renewals = append(r.renewals, renewal{pos: l.Pos, epoch: l.Epoch, device: device})
 	default:

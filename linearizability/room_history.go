@@ -217,6 +217,7 @@ func (f *roomFacts) notePossible(o *operation) {
 	f.expires = f.expires || o.setsRetention()
 	f.edited = f.edited || f.erases || o.rewrites()
 	f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink) // the provider may remove a linked account
+	f.warns = f.warns || o.isKind(AdminOther) && o.text() == warningRoom
 	if o.importsConversation() {
 		f.noteImport(o)
 	}

@@ -111,7 +111,7 @@ func (e *Event) shape(op Op) shape[Event] {
 		switch e.Op {
 		case "":
 			return commandEntry
-		case OpExpire:
+		case OpExpire, OpLogout:
 			return expireEntry
 		case OpRenew:
 			return renewEntry

@@ -15,7 +15,7 @@ func (o Options) Case(p Plan) Case {
 	return Case{Tape: o.Tape, Result: RunWith(p, o)}
 }
 
-// Card tells a failure in at most forty lines.
+// Card tells a failure in at most forty lines. If the world's log is short, it also lists all its entries.
 func Card(c *Case) string { return report.Card(c) }
 
 // WriteLog writes all that happened, one event a line and one column a node.

@@ -55,6 +55,7 @@ func (p *Plan) number() {
 func (p *Plan) Encode() []byte {
 	head := *p
 	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
+	head.Moves = nil
 	text, err := json.MarshalIndent(head, "", " ")
 	if err != nil {
 		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
@@ -66,6 +67,10 @@ func (p *Plan) Encode() []byte {
 	list(out, "faults", p.Faults)
 	out.WriteString(",\n ")
 	list(out, "ops", p.Ops)
+	if len(p.Moves) > 0 {
+		out.WriteString(",\n ")
+		list(out, "moves", p.Moves)
+	}
 	if p.Still {
 		out.WriteString(",\n \"still\": true,\n ")
 		list(out, "deviations", p.Deviations)

@@ -41,6 +41,8 @@ type Plan struct {
 	Still      bool        `json:"still,omitempty"`
 	Deviations []Deviation `json:"deviations,omitempty"`
 
+	Moves []Move `json:"moves,omitempty"` // if there are any, crowds make only these
+
 	Failovers bool `json:"failovers,omitempty"` // at its end the world times some failovers: Stats.Failovers
 
 	Spares int  `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters

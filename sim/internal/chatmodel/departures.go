@@ -171,5 +171,5 @@ func belongingsDifference(got, want *chat.Belongings) *difference {
 	for _, d := range got.Devices {
 		is.Devices = append(is.Devices, chat.Device{ID: d.ID})
 	}
-	return differ(fields(&is), fields(want), fields)
+	return contentsDiffer(&is, want)
 }

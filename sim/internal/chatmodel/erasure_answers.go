@@ -2,13 +2,13 @@ package chatmodel
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
 )
 
 // The answers about erasure: what a device is to drop, previews, reports and the record of actions.
@@ -27,7 +27,7 @@ func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.
 		want.Accounts = append(want.Accounts, other.UID)
 	}
 	m.metIf(len(want.Rooms)+len(want.Conversations)+len(want.Accounts) > 0, coverage.ErasuresListed)
-	return differ(fields(got), fields(&want), fields)
+	return contentsDiffer(got, &want)
 }
 
 func (m *Model) unsendAlways(pos uint64) bool {
@@ -133,7 +133,7 @@ func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *rep
 		}
 	}
 	m.broken(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos), "got", cmp.Or(r.Code, fields(&got)),
-		"expected", cmp.Or(string(code), fmt.Sprintf("%+v to %+v", least, most)))
+		"expected", cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most)))
 }
 
 func between(least, p, most chat.Preview) bool {

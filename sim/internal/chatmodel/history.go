@@ -2,125 +2,109 @@ package chatmodel
 
 import (
 	"cmp"
-	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 
 	"parley/core/chat"
+	"parley/core/session"
+	"parley/sim/internal/describe"
 )
 
-// Subjects are the things that a failure is about.
-type Subjects struct {
-	Files         []*File
-	Subscribers   []*Device
-	Conversations []*Conversation
-	Messages      []*Message
-	Tokens        []chat.InviteHash
-}
-
-// AddEntry adds what an entry is about to some subjects.
-func (m *Model) AddEntry(s *Subjects, index uint64) {
-	e := m.entry(index)
-	if e == nil {
-		return
-	}
-	s.Files = append(s.Files, filter(m.files, func(f *File) bool { return slices.Contains(f.entries(), index) })...)
-	s.Conversations = append(s.Conversations, filter(m.conversations, func(v *Conversation) bool { return v.ID == e.result.Conversation })...)
-	if msg := cmp.Or(e.message, e.subject); msg != nil {
-		s.Messages = append(s.Messages, msg)
-	}
-}
-
-// AddText adds the messages that have ever had a text, and the last file of that name.
-func (m *Model) AddText(s *Subjects, text string) {
-	if named := filter(m.files, func(f *File) bool { return f.file.Name == text }); named != nil && s.Files == nil {
-		s.Files = named[len(named)-1:]
-	}
-	for _, v := range when(text != "", m.conversations) {
-		s.Messages = append(s.Messages, filter(v.Messages, func(msg *Message) bool {
-			return !msg.Notice && slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == text })
-		})...)
-	}
-}
-
-// History lists the entries that have made the subjects what they are, and those that have changed a setting that governs them. The most
-// telling come first: the newest of each kind of command, then the one before that, and so on. Settings are many, so they go last in each turn.
-func (m *Model) History(s Subjects) (list []uint64) {
-	var own []uint64
-	for _, f := range s.Files {
-		own, s.Messages = append(own, f.entries()...), append(s.Messages, when(f.Message != nil, []*Message{f.Message})...)
-	}
-	for _, msg := range s.Messages {
-		own = append(own, msg.swept, msg.activity.changed())
-		for _, e := range msg.versions() {
-			own = append(own, e.Index)
-		}
-		s.Conversations = append(s.Conversations, m.Conversation(msg.Conversation))
-	}
-	for _, d := range s.Subscribers {
-		own = slices.Concat(own, d.subscription.entries(), d.fenced.entries(), d.Account.notify.entries(), []uint64{d.until})
-	}
-	for _, v := range s.Conversations {
-		own = slices.Concat(own, v.name.entries(), v.archived.entries(), v.shared.entries(), v.retention.entries(), v.erased.entries(), []uint64{uint64(v.ID)})
-	}
-	for _, p := range m.programs {
-		had := slices.ContainsFunc(p.token, func(v version[chat.InviteHash]) bool { return slices.Contains(s.Tokens, v.value) })
-		own = append(own, when(had, p.token.entries())...)
-	}
-	later, rank := map[string]int{}, map[uint64]int{}
-	for index := uint64(len(m.entries)); index > 0; index-- {
-		e := m.entry(index)
-		if e == nil {
-			continue
-		}
-		cmd := e.command
-		if by, ok := cmd.(chat.ByOperator); ok {
-			cmd = by.Command
-		}
-		if isOwn := slices.Contains(own, index); isOwn || e.result.Code == chat.OK && s.concern(e, cmd) {
-			set, _ := cmd.(chat.Set)
-			kind := fmt.Sprintf("%T %s", cmd, set.Name)
-			list, rank[index], later[kind] = append(list, index), 2*later[kind]+when(!isOwn && set.Name != "", 1), later[kind]+1
+// History lists the entries about the things that the text of a failure names, the most telling first.
+//
+// An entry counts for more the more of these things it is about, the fewer other entries are about them, and the newer it is. It
+// counts for less with each better entry of its kind, so that a hundred sends do not hide one change of a role.
+func (m *Model) History(checker, text string) (list []uint64) {
+	about := m.subjectsOfEntries()
+	wanted, last := m.subjectsOfFailure(checker, text, about)
+	mentions := map[thing]int{}
+	for _, s := range about {
+		for _, one := range s {
+			mentions[one.thing] += when(one.weight > aside, 1)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b uint64) int { return cmp.Compare(rank[a], rank[b]) })
+	scores := make([]int, len(about))
+	for index := last; index > 0; index-- {
+		for _, one := range about[index] {
+			rarity := max(2, 9-bits.Len(uint(mentions[one.thing])))
+			scores[index] += 100 * one.weight * wanted.weightOf(one.thing) * rarity
+		}
+		if scores[index] > 0 {
+			scores[index] /= 4 + bits.Len(uint(len(list)))
+			scores[index] /= 1 + when(m.entry(index).result.Code != chat.OK, 2)
+			list = append(list, index)
+		}
+	}
+	byScore := func(a, b uint64) int { return cmp.Compare(scores[b], scores[a]) }
+	slices.SortStableFunc(list, byScore)
+	better := map[string]int{}
+	for _, index := range list {
+		kind := m.entry(index).kind()
+		scores[index] /= 1 + better[kind]*better[kind]
+		better[kind]++
+	}
+	slices.SortStableFunc(list, byScore)
 	return list
 }
 
-// concern says that a command governs a subject, works on it, or uses one of its identifiers.
-func (s *Subjects) concern(e *entry, cmd chat.Command) bool {
-	in := func(id chat.ConversationID) bool {
-		return slices.ContainsFunc(s.Conversations, func(v *Conversation) bool { return v.ID == id })
-	}
-	switch c := cmd.(type) {
-	case chat.Set:
-		ofFiles, ofPush := strings.Contains(c.Name, "file"), strings.HasPrefix(c.Name, "push")
-		ofMessages := slices.Contains([]string{"take-back", "edit", "max-body", "max-queue", "max-reactions", "max-members", "page-messages"}, c.Name)
-		return ofFiles && s.Files != nil || ofPush && s.Subscribers != nil || ofMessages && s.Conversations != nil
-	case chat.SetBucket:
-		return s.Files != nil
-	case chat.ConfirmRestore:
-		return s.Files != nil || s.Subscribers != nil
-	case chat.ReserveFile:
-		return slices.ContainsFunc(s.Files, func(f *File) bool { return f.upload.Key == c.Key && f.upload.Sum == c.Sum })
-	case chat.Notified:
-		return slices.ContainsFunc(c.Items, func(item chat.NotifiedItem) bool {
-			return slices.ContainsFunc(s.Subscribers, func(d *Device) bool { return slices.Contains(d.subscription.entries(), item.Subscription) })
-		})
+// given returns the command without the envelope of an operator or a bot.
+func (e *entry) given() chat.Command {
+	switch c := e.command.(type) {
+	case chat.ByOperator:
+		return c.Command
 	case chat.Post:
-		return slices.Contains(s.Tokens, c.Hash)
-	case chat.SetRetention:
-		return c.Cluster && e.erases && s.Conversations != nil
-	case chat.EraseUser, chat.DeleteAccount:
-		return e.erases && s.Conversations != nil
-	case chat.DeleteErased:
-		return in(c.Conversation)
-	case chat.BlankErased:
-		return slices.ContainsFunc(c.Messages, func(b chat.Blanked) bool { return in(b.Message.Conversation) })
-	case chat.ChangeRoom, chat.SetRoomOption, chat.SetNotifyLevel, chat.FinishImport:
-		return in(e.result.Conversation)
+		if carried, err := chat.DecodeCommand([]byte(c.Command)); err == nil {
+			return carried
+		}
 	}
-	return false
+	return e.command
+}
+
+// kind is the same for entries that do the same to different things.
+func (e *entry) kind() string {
+	set, _ := e.given().(chat.Set)
+	return describe.Kind(e.given(), nil) + describe.Call(e.given()).Kind + set.Name
+}
+
+// CommandText says who gave an entry's command, and what came of it. It is empty if the entry has run none.
+func (m *Model) CommandText(index uint64) string {
+	e := m.entry(index)
+	if e == nil {
+		return ""
+	}
+	text, r := describe.Command(e.command), &e.result
+	if e.caller != nil {
+		text = e.caller.Name + ": " + text
+	}
+	switch v := m.Conversation(r.Conversation); {
+	case r.Code != chat.OK:
+		text += ", which the rules refuse with " + string(r.Code)
+	case e.message != nil:
+		text += unlessZero(", which writes message %d of ", e.message.Seq) + m.conversationText(e.message.Conversation)
+	case v != nil:
+		text += ", in " + m.conversationText(v.ID)
+	}
+	var ended []string
+	for _, d := range m.everOpen() {
+		ended = append(ended, when(d.until == index, m.DeviceName(d.ID)))
+	}
+	return text + unlessZero("; it closes %s", join(ended...))
+}
+
+// DeviceName is the label of a crowd's device. Others have their ids, for which a card shows the names of clients.
+func (m *Model) DeviceName(id chat.DeviceID) string {
+	if d := m.devices[id]; d != nil && strings.HasPrefix(d.Label(), "crowd.") {
+		return d.Label()
+	}
+	return describe.Device(session.DeviceID(id))
+}
+
+func (m *Model) everOpen() (list []*Device) {
+	for _, a := range m.accounts {
+		list = append(list, a.everOpen...)
+	}
+	return list
 }
 
 // entries are those that have changed the file's row.

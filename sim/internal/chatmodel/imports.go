@@ -432,7 +432,7 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 		}
 		want = append(want, fields(&c))
 	}
-	if diff := listsDiffer(is, want, fields); diff != nil {
+	if diff := listsDiffer(is, want, func(text *string) string { return *text }); diff != nil {
 		return fmt.Sprintf("  got:      %s\n  expected: %s", diff.got, diff.want)
 	}
 	return ""

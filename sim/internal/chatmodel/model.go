@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"parley/core/chat"
+	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
 
@@ -115,6 +116,9 @@ type entry struct {
 	private bool     // only the caller sees that change
 	// knowable is set if the entry lacks evidence. A leader that had applied this entry could have had it.
 	knowable uint64
+
+	device chat.DeviceID   // that gave it
+	invite chat.InviteHash // that came with it
 }
 
 // counter names the unread count of an account in a conversation.
@@ -139,7 +143,7 @@ type outcome struct {
 // Apply takes the next entry that runs, and what core has made of it.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
-	m.at, *w = e.Stamp, outcome{&entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level},
+	m.at, *w = e.Stamp, outcome{&entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device, invite: e.Evidence.Invite},
 		w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	open := m.warnings
@@ -423,9 +427,11 @@ func (m *Model) compare(got *chat.Outcome) {
 	case got.Result.Code != w.result.Code:
 		differs(ofAccounts, "a command is refused or allowed against the rules", m.resultText(got.Result), m.resultText(w.result))
 	case said != message:
-		differs(ofFeed, "an entry writes another message than it should", m.messageText(&said), m.messageText(&message))
+		d := differ(said, message, m.messageText)
+		differs(ofFeed, "an entry writes another message than it should", d.got, d.want)
 	case got.Result != w.result:
-		differs(ofAccounts, "a command has a wrong result", m.resultText(got.Result), m.resultText(w.result))
+		is, want := describe.Contrast(got.Result, w.result, m.resultText(got.Result), m.resultText(w.result))
+		differs(ofAccounts, "a command has a wrong result", is, want)
 	case !sameItems(got.Closed, w.closed) || !sameItems(got.Lapsed, w.lapsed) || !sameItems(got.Endings, w.endings):
 		differs(ofAccounts, "an entry ends other devices, leases or feeds than it should",
 			m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings))

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
 )
 
 // Call is a call as it came to a server.
@@ -151,7 +152,21 @@ func differ[T comparable](got, want T, text func(*T) string) *difference {
 		return nil
 	}
 	a, b := got, want // only now do they go to the heap
-	return &difference{text(&a), text(&b)}
+	return contrast(a, b, text(&a), text(&b))
+}
+
+// contentsDiffer is differ for structs that hold lists.
+func contentsDiffer[T any](got, want *T) *difference {
+	if a, b := fields(got), fields(want); a != b {
+		return contrast(got, want, a, b)
+	}
+	return nil
+}
+
+// contrast names the fields that differ first, because a card cuts long lines.
+func contrast[T any](got, want T, gotText, wantText string) *difference {
+	gotText, wantText = describe.Contrast(got, want, gotText, wantText)
+	return &difference{gotText, wantText}
 }
 
 func listsDiffer[T comparable](got, want []T, text func(*T) string) *difference {
@@ -172,10 +187,13 @@ func listsDifferBy[T any](same func(a, b T) bool, got, want []T, text func(*T) s
 	if i == len(got) && i == len(want) {
 		return nil
 	}
+	if i < len(got) && i < len(want) {
+		return contrast(got[i], want[i], item(got), item(want))
+	}
 	return &difference{item(got), item(want)}
 }
 
-func fields[T any](v *T) string { return fmt.Sprintf("%+v", *v) }
+func fields[T any](v *T) string { return describe.Value(v) }
 
 func moreText(more *bool) string { return fmt.Sprint("more follows: ", *more) }
 
@@ -209,7 +227,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 			listsDiffer(r.Listing.Members, want.listing.Members, fields), differ(r.Listing.More, want.listing.More, moreText),
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
 	case r.Factors != nil:
-		return differ(fields(r.Factors), fields(want.factors), fields)
+		return contentsDiffer(r.Factors, want.factors)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:

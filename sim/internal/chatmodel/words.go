@@ -120,7 +120,7 @@ func (m *Model) sinceText(e *chat.Event, pos uint64) string {
 }
 
 func (m *Model) queryText(d *Device, q replica.Query, pos uint64) string {
-	text := fmt.Sprintf("%s%+v at entry %d", strings.TrimPrefix(fmt.Sprintf("%T", q), "replica."), q, pos)
+	text := fmt.Sprintf("%s at entry %d", describe.Typed(q), pos)
 	if d != nil && d.token != (chat.InviteHash{}) {
 		text += ", with the token of " + m.accountText(d.Account.UID)
 	} else if d != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/core/chat"
+	"parley/sim/internal/describe"
 )
 
 // Workspace is a made-up export of another chat. Its uids are places in People, from 1 on.
@@ -43,7 +44,7 @@ func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
 	}
 	for i, msg := range v.Messages {
 		if got, want := m.essenceOf(msg), m.essenceOfExported(ch, i, person, msg.files != nil); got != want {
-			return fmt.Sprintf("message %d differs\n  got:      %+v\n  expected: %+v", i+1, got, want)
+			return fmt.Sprintf("message %d differs\n%s", i+1, describe.Mismatch(got, want))
 		}
 	}
 	return ""

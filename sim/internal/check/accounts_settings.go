@@ -73,7 +73,10 @@ type OperatorCommand struct {
 
 // TakeOperatorCommands returns those since the last call. No client waits for them, so only the log can tell the judge.
 func (k *Checks) TakeOperatorCommands() []OperatorCommand {
-	list := k.operated
-	k.operated = nil
+	list := k.operated[k.operatedTaken:]
+	k.operatedTaken = len(k.operated)
 	return list
 }
+
+// OperatorCommands returns all that the log has.
+func (k *Checks) OperatorCommands() []OperatorCommand { return k.operated }

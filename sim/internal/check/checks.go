@@ -37,6 +37,7 @@ type Checks struct {
 	attempts      map[commandID]attempts
 	LevelProposed uint8 // the highest that a leader has proposed
 	operated      []OperatorCommand
+	operatedTaken int
 
 	// The state of the checkers that look at each other's. Others keep theirs to themselves: see Checker.Begin.
 	facts       [plan.MaxMachines + 1]facts // by server: of its last life

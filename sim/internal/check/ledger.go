@@ -21,6 +21,7 @@ type Ledger struct {
 	Devices   map[session.DeviceID]*Device
 	All       []*Device         // in the order of their first contact
 	Settings  map[string]string // those that were set
+	Executed  []Executed        // in the order of the log
 	replaced  []Replacement
 	passwords map[chat.UID][]Password
 	operated  []operatedRecord
@@ -109,6 +110,7 @@ func (k *Checks) decide(e *raft.Entry) {
 	if !req.Numbered {
 		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
 		k.operatorEntry(e, req.Command)
+		l.keepOutcome(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executes(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
@@ -116,6 +118,7 @@ func (k *Checks) decide(e *raft.Entry) {
 		l.record(d, &req, e.Index)
 		k.executed(e, &req)
 		k.authorized(d, &req, e.Index)
+		l.keepOutcome(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	}
 	for _, id := range l.outcome.Closed {

@@ -59,7 +59,7 @@ func (x *sending) flaw() (rule, why string) {
 		PublicKey: x.sub.PublicKey, Auth: x.sub.Auth, Page: x.sub.Page, Key: x.m.PushKey(x.pos), Short: x.Short, Content: x.Content}
 	want.Content.Badge = x.m.Badge(d.Account, x.pos)
 	if *x.Notification != want {
-		return "gives a notification a wrong address, key or badge", fmt.Sprintf("got      %+v\nexpected %+v", *x.Notification, want)
+		return "gives a notification a wrong address, key or badge", describe.Mismatch(*x.Notification, want)
 	}
 	if x.Content.Kind == replica.OfTest {
 		x.s.out = append(x.s.out, request{Notification: *x.Notification})
@@ -90,7 +90,7 @@ func (x *sending) wrongMoment() (rule, why string) {
 	case s.now < t.notBefore:
 		return "sends a notification too soon after the service's last answer", fmt.Sprint("it had to wait for another ", t.notBefore-s.now)
 	case (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) && !slices.ContainsFunc(s.readings, awake):
-		return "sends a notification during a pause or quiet hours", fmt.Sprintf("the settings are %+v, and its wall clock has said %v", settings, s.readings)
+		return "sends a notification during a pause or quiet hours", fmt.Sprintf("the settings are %s, and its wall clock has said %v", describe.Value(settings), s.readings)
 	}
 	return "", ""
 }
@@ -139,7 +139,7 @@ func (x *sending) wrongMessage() (rule, why string) {
 	}
 	want.Messages, want.Conversations, want.Badge = got.Messages, got.Conversations, got.Badge
 	if got != want {
-		return "sends another text than the account may see", fmt.Sprintf("got      %+v\nexpected %+v", got, want)
+		return "sends another text than the account may see", describe.Mismatch(got, want)
 	}
 	return "", ""
 }

@@ -3,6 +3,7 @@ package check
 import (
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
@@ -108,7 +109,8 @@ func (k *Checks) durable(s *view.Server) {
 	was, d := &k.order.seen[s.ID-1], s.Disk.Durable()
 	if d.Hard.Term < was.hard.Term || d.Hard.Commit < was.hard.Commit || d.Applied < was.kept ||
 		d.Hard.Term == was.hard.Term && was.hard.Vote != 0 && d.Hard.Vote != was.hard.Vote {
-		k.fail(ofOrder, "the disk of n%d goes back: %+v to %+v, applied %d to %d", s.ID, was.hard, d.Hard, was.kept, d.Applied)
+		k.fail(ofOrder, "the disk of n%d goes back: %s to %s, applied %d to %d",
+			s.ID, describe.Value(was.hard), describe.Value(d.Hard), was.kept, d.Applied)
 	}
 	was.hard, was.kept = d.Hard, d.Applied
 }

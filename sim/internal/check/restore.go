@@ -38,9 +38,10 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	k.rewinding = true
 	for i := range to {
 		k.Log, k.since[i] = old.Log[:i+1], 0
+		k.LeasesEnded[i+1] = old.LeasesEnded[i+1]
 		k.commit(&k.Log[i])
 	}
-	k.Log[to-1].Chain, k.operated, k.rewinding = chain, nil, false
+	k.Log[to-1].Chain, k.operatedTaken, k.rewinding = chain, len(k.operated), false
 }
 
 // Founded makes the checkers forget everything, because a new cluster begins.

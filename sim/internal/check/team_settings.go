@@ -2,6 +2,7 @@ package check
 
 import (
 	"parley/core/chat"
+	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
 
@@ -58,7 +59,7 @@ func (t *teamSettings) applied(a Applied) {
 		t.k.mark(teamSettingChanged)
 	}
 	if got := teamValuesOf(t.k.Ledger.Chat.Settings()); got != t.want {
-		t.k.fail(ofTeamSettings, "after entry %d the settings are %+v, want %+v", a.Entry.Index, got, t.want)
+		t.k.fail(ofTeamSettings, "after entry %d the settings are wrong\n%s", a.Entry.Index, describe.Mismatch(got, t.want))
 	}
 }
 
@@ -70,7 +71,7 @@ func (t *teamSettings) settled() {
 		}
 		t.k.Looked(ofTeamSettings)
 		if got := teamValuesOf(s.Machine.Settings()); got != t.want {
-			t.k.fail(ofTeamSettings, "%s ends with the settings %+v, want %+v", s.Name, got, t.want)
+			t.k.fail(ofTeamSettings, "%s ends with wrong settings\n%s", s.Name, describe.Mismatch(got, t.want))
 		}
 	}
 }

@@ -12,10 +12,7 @@ import (
 
 // tellConversationStory is tellStory for the rules of core/chat/rules/conversations.md.
 func (c *crowd) tellConversationStory() {
-	if len(c.untoldConversation) == 0 {
-		c.untoldConversation = []func(){c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom, c.guest, c.group, c.renamed}
-	}
-	c.tellOneOf(&c.untoldConversation)
+	c.tellOneOf(&c.untoldConversation, c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom, c.guest, c.group, c.renamed)
 }
 
 // lookAtThread has a person read a message, its thread and the lists that may have it.

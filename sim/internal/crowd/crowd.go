@@ -19,6 +19,7 @@ import (
 
 // Cluster is what the crowd needs of a world. Servers are named by any number: it picks one of those that are up.
 type Cluster interface {
+	Turns
 	// Commit gives commands to the leader and queries to a server, all at once, and waits for the results of the commands.
 	Commit(orders []Order, server int, queries []Order)
 	// Attach asks a server for a feed of a device, and returns a way to reach it again.
@@ -60,16 +61,16 @@ type crowd struct {
 
 	names   []string
 	feeds   map[string]*feed // by name; looked up only
-	untold  []func()         // stories
+	untold  []int            // stories
 	orders  []Order          // of the next round
 	queries []Order
 	serial  uint64 // makes texts, devices and feeds unique
 	left    int    // commands to give
 
 	conversational     bool // it also tries the rules of threads, reactions, groups and guests
-	untoldConversation []func()
+	untoldConversation []int
 	erasing            bool // it also tries the rules of erasure
-	untoldErasure      []func()
+	untoldErasure      []int
 	all                bool // it also makes furtherMoves
 }
 
@@ -83,15 +84,19 @@ type Interests struct {
 // Run lets a crowd give about so many commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
 	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
+	c.turn("chat", 0)
 	if c.all = in.All; c.all {
 		c.require(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
 	}
 	c.gather()
 	upgradeAt := commands - c.upTo(400)
-	for c.left > 0 && !cluster.Over() {
+	for n := 1; c.left > 0 && !cluster.Over(); n++ {
 		c.left--
-		c.enterAll()
+		if c.turn("logins", n) {
+			c.enterAll()
+		}
 		switch {
+		case !c.turn("chat", n):
 		case c.left < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
 		case c.all && model.Level() >= chat.Teams && !c.oneIn(4):
@@ -107,6 +112,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 			c.mingle(5 + c.upTo(10))
 		}
 	}
+	c.turn("end of chat", 0)
 	c.commit()
 	for _, name := range slices.Concat(c.names, c.names) {
 		c.acknowledge(name)

@@ -106,6 +106,7 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 			level = chat.Teams - 1
 		}
 		c.upTo = cluster.Begin(j.name)
+		c.turn(j.name, 0)
 		if model.Level() < level {
 			c.require(level)
 			cluster.Wait(func() bool { return model.Level() == level })
@@ -125,12 +126,16 @@ func (c *team) run(j *job) {
 		c.race(j, t)
 	}
 	for i := 0; ok && i < interferences && !c.cluster.Over(); i++ {
+		if !c.turn(j.name, 1+i) {
+			continue
+		}
 		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.crowd, 1, 1, 4))) || c.oneIn(3) { // it may wait for a timer
 			c.interfere(j, t)
 		} else {
 			t, ok = c.start(j)
 		}
 	}
+	c.turn(j.name, 1+interferences)
 	c.cluster.Watch(0)
 	// Load could hide a job that nothing wakes, so half of the jobs end without.
 	if ok && (c.oneIn(2) || j.work&Snapshots != 0) {

@@ -45,6 +45,7 @@ type signInCrowd struct {
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, allRules bool) {
 	c := &signInCrowd{&crowd{cluster: cluster, model: model, upTo: upTo, left: commands, all: true, serial: 1 << 48,
 		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{}}
+	c.turn("sign-in", 0)
 	c.require(chat.NewestLevel)
 	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-devices", Value: pick(c.crowd, "3", "16")}} {
 		c.operate(set)
@@ -54,15 +55,18 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.requireMore, c.letTimePass, c.overtakeProof,
 		c.returnAfterLeaving, c.moveProvider, c.sufferRefusals, c.endNewestSession, c.resetWithFactor,
 		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.sufferOutage, c.logOutAtProvider}
-	for ; c.left > 0 && !cluster.Over(); c.left-- {
+	for n := 1; c.left > 0 && !cluster.Over(); n, c.left = n+1, c.left-1 {
+		if !c.turn("sign-in", n) {
+			continue
+		}
 		name := c.somebody()
 		c.getIn(name)
-		if c.account(name) != nil {
+		if c.turn("signed in", n) && c.account(name) != nil {
 			pick(c.crowd, moves...)(name)
 			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListInvites{}, replica.ListSettings{}))
 		}
 	}
-	if allRules && !cluster.Over() {
+	if allRules && !cluster.Over() && c.turn("end of sign-in", 0) {
 		c.replaceAdministrator()
 		c.sufferRefusals(renewed)
 		c.endNewestSession(renewed)

@@ -2,7 +2,6 @@ package crowd
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -14,18 +13,9 @@ import (
 
 // tellStory tells one that this crowd has not had, until it has had all.
 func (c *crowd) tellStory() {
-	if len(c.untold) == 0 {
-		c.untold = []func(){c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect, c.namesake, c.longFeed,
-			c.fullQueue, c.manyOwn, c.flood, c.ownerless, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit, c.cleanUp, c.editWindow,
-			c.unusedDevices, c.severalDevices, c.changedPassword, c.invited, c.restartAndLook}
-	}
-	c.tellOneOf(&c.untold)
-}
-
-func (c *crowd) tellOneOf(untold *[]func()) {
-	i := c.upTo(len(*untold))
-	(*untold)[i]()
-	*untold = slices.Delete(*untold, i, i+1)
+	c.tellOneOf(&c.untold, c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect, c.namesake, c.longFeed,
+		c.fullQueue, c.manyOwn, c.flood, c.ownerless, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit, c.cleanUp, c.editWindow,
+		c.unusedDevices, c.severalDevices, c.changedPassword, c.invited, c.restartAndLook)
 }
 
 // look has a person read a conversation in every way, and the feed again.

@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/session"
 )
 
 // Command says what a command asks for. One without words of its own is shown with its fields.
@@ -24,7 +25,7 @@ func Command(c chat.Command) string {
 	case chat.Logout:
 		return "log out"
 	case chat.Passwd:
-		return "change the password"
+		return "change the password" + either(c.CloseOthers, ", and end the other devices", "")
 	case chat.DeleteAccount:
 		return either(c.Erase, "erase", "delete") + " the account"
 	case chat.RemoveMessage, chat.ReportMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.ExpireMessages,
@@ -51,21 +52,21 @@ func Command(c chat.Command) string {
 		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport:
 		return importCommand(c)
 	case chat.SetProfile:
-		return fmt.Sprintf("set parts %03b of the profile to %+q", c.Parts, []string{c.Status, c.Title, c.DisplayName})
+		return fmt.Sprintf("set %s of the profile, from %+q", Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
 	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
 		return roomCommand(c)
 	case chat.Void:
 		return "void"
 	case chat.Heard:
-		return fmt.Sprintf("what %d devices have read", len(c.Items))
+		return "note what was read on " + Count(len(c.Items), "device")
 	case chat.Expire:
-		return fmt.Sprintf("%d devices have been silent for too long", len(c.Leases))
+		return "end the leases of " + Count(len(c.Leases), "silent device")
 	case chat.CloseIdle:
-		return fmt.Sprintf("%d devices are forgotten", len(c.Devices))
+		return "close " + Count(len(c.Devices), "idle device")
 	case chat.CreateInvite:
-		return fmt.Sprintf("make invite %x for %d%s", c.Hash[:2], c.Uses, either(c.Guest, " as guests", ""))
+		return fmt.Sprintf("make invite %s for %d%s", Hash(c.Hash[:]), c.Uses, either(c.Guest, " as guests", ""))
 	case chat.RevokeInvite:
-		return fmt.Sprintf("revoke invite %x", c.Hash[:2])
+		return fmt.Sprintf("revoke invite %s", Hash(c.Hash[:]))
 	case chat.SetRole:
 		if c.Admin {
 			return fmt.Sprintf("make %q an administrator", c.Name)
@@ -88,36 +89,40 @@ func Command(c chat.Command) string {
 	case chat.ResetPassword:
 		return fmt.Sprintf("reset the password of %q", c.Name)
 	case chat.CreateReset:
-		return fmt.Sprintf("make reset link %x for %q", c.Hash[:1], c.Name)
+		return fmt.Sprintf("make reset link %s for %q", Hash(c.Hash[:]), c.Name)
 	case chat.UseReset:
 		return fmt.Sprintf("use a reset link of %q", c.Name)
 	case chat.EndDevices:
 		if c.All {
 			return fmt.Sprintf("end the other devices of %q", c.Name)
 		}
-		return fmt.Sprintf("end device %x of %q", c.Device[:2], c.Name)
+		return fmt.Sprintf("end device %s of %q", Device(session.DeviceID(c.Device)), c.Name)
 	case chat.ByOperator:
-		return fmt.Sprintf("no. %d of operators: %s", c.Seq, Command(c.Command))
+		return fmt.Sprintf("%s, as command %d of operators", Command(c.Command), c.Seq)
 	case chat.Raise:
 		return fmt.Sprintf("put feature level %d in force", c.Level)
 	}
-	return fmt.Sprintf("%T%+[1]v", c)
+	return Typed(c)
 }
 
 // roomCommand says what a command about rooms, edits or read marks asks for.
 func roomCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ChangeRoom:
-		text := [...]string{chat.CreateRoom: "create", chat.SetTopic: "set the topic of", chat.ArchiveRoom: "archive", chat.JoinRoom: "join",
+		text := [...]string{chat.CreateRoom: "create" + either(c.Private, " the private room", ""),
+			chat.SetTopic: "set the topic of", chat.ArchiveRoom: "archive", chat.JoinRoom: "join",
 			chat.LeaveRoom: "leave", chat.InviteMember: "invite " + c.User + " to", chat.RemoveMember: "remove " + c.User + " from",
-			chat.SetMemberRole: "change the role of " + c.User + " in"}
+			chat.SetMemberRole: "make " + c.User + either(c.Owner, " an owner of", " a plain member of")}
+		if c.Op == 0 || int(c.Op) >= len(text) {
+			return Typed(c)
+		}
 		return text[c.Op] + " " + where(c.Room)
 	case chat.Edit:
 		return fmt.Sprintf("change message %d of %s to %q", c.Seq, where(c.In), c.Body)
 	case chat.Unsend:
 		return fmt.Sprintf("take back message %d of %s", c.Seq, where(c.In))
 	case chat.MarkRead:
-		return fmt.Sprintf("move the read mark of %s to %d", where(c.In), c.Seq)
+		return fmt.Sprintf("move the read mark of %s %s %d", where(c.In), either(c.Back, "back to", "to"), c.Seq)
 	case chat.CleanRooms:
 		return fmt.Sprintf("clean up the rooms of %q", c.Name) + either(c.Spam, " as spam", "")
 	case chat.LeaveRooms:
@@ -140,6 +145,9 @@ func conversationCommand(cmd chat.Command) string {
 	case chat.ConfigureRoom:
 		text := [...]string{chat.RenameRoom: fmt.Sprintf("give the name %q to", c.Name), chat.FreeRoomName: fmt.Sprintf("free the name %q of", c.Name),
 			chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share the history of", chat.HideHistory: "hide the history of"}
+		if c.Op == 0 || int(c.Op) >= len(text) {
+			return Typed(c)
+		}
 		return text[c.Op] + " " + where(c.Room)
 	}
 	return ""
@@ -168,9 +176,9 @@ func fileCommand(cmd chat.Command) string {
 func notifyCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.SetNotify:
-		return fmt.Sprintf("set parts %03b of the settings for notifications to %+v", c.Parts, c.Settings)
+		return fmt.Sprintf("set %s of the settings for notifications to %s", Value(c.Parts), Value(c.Settings))
 	case chat.SetNotifyLevel:
-		return fmt.Sprintf("set the level of notifications in %s to %d", where(c.In), c.Level)
+		return fmt.Sprintf("set the level of notifications in %s to %s", where(c.In), Value(c.Level))
 	case chat.AskPushKey:
 		return "ask for the key of Web Push"
 	case chat.SetPushKey:
@@ -178,7 +186,7 @@ func notifyCommand(cmd chat.Command) string {
 	case chat.Subscribe:
 		return fmt.Sprintf("subscribe at %q", c.Endpoint)
 	case chat.Notified:
-		return fmt.Sprintf("move the positions of subscriptions: %+v", c.Items)
+		return fmt.Sprintf("move the positions of subscriptions: %s", Value(c.Items))
 	}
 	return "unsubscribe"
 }
@@ -201,9 +209,9 @@ func erasureCommand(cmd chat.Command) string {
 	case chat.AgeImports:
 		return "let imported messages age " + either(c.DateMs == 0, "from their import", fmt.Sprint("by their dates, at the date ", c.DateMs))
 	case chat.ExpireImported:
-		return fmt.Sprintf("expire imported messages: %+v", c.Items)
+		return fmt.Sprintf("expire imported messages: %s", Value(c.Items))
 	case chat.ExpireMessages:
-		return fmt.Sprintf("expire messages: %+v", c.Items)
+		return fmt.Sprintf("expire messages: %s", Value(c.Items))
 	case chat.DeleteErased:
 		return fmt.Sprintf("delete %s of messages %d to %d of conversation %d", Count(len(c.Rows), "row"), c.From, c.To, c.Conversation)
 	case chat.BlankErased:
@@ -216,18 +224,18 @@ func erasureCommand(cmd chat.Command) string {
 func programCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.CreateHook:
-		return fmt.Sprintf("make the webhook %q of %s, with token %x", c.Name, where(c.Room), c.Hash[:2])
+		return fmt.Sprintf("make the webhook %q of %s, with token %s", c.Name, where(c.Room), Hash(c.Hash[:]))
 	case chat.RevokeHook:
 		return fmt.Sprint("revoke webhook ", c.ID)
 	case chat.CreateBot:
-		return fmt.Sprintf("make the bot %q, with token %x", c.Name, c.Hash[:2])
+		return fmt.Sprintf("make the bot %q, with token %s", c.Name, Hash(c.Hash[:]))
 	case chat.SetBotToken:
-		return fmt.Sprintf("give the bot %q %s", c.Name, either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %x", c.Hash[:2])))
+		return fmt.Sprintf("give the bot %q %s", c.Name, either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %s", Hash(c.Hash[:]))))
 	case chat.Post:
 		if cmd, err := chat.DecodeCommand([]byte(c.Command)); err == nil {
-			return fmt.Sprintf("%s, with token %x and key %x", Command(cmd), c.Hash[:2], c.Key[:2])
+			return fmt.Sprintf("%s, with token %s and key %s", Command(cmd), Hash(c.Hash[:]), Hash(c.Key[:]))
 		}
-		return fmt.Sprintf("post %q to %q, with token %x and key %x", c.Body, c.To, c.Hash[:2], c.Key[:2])
+		return fmt.Sprintf("post %q to %q, with token %s and key %s", c.Body, c.To, Hash(c.Hash[:]), Hash(c.Key[:]))
 	}
 	return ""
 }
@@ -236,8 +244,7 @@ func programCommand(cmd chat.Command) string {
 func importCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.ImportAccount:
-		roles := [...]string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot", chat.AsDeleted: "deleted account", chat.AsLabel: "label"}
-		return fmt.Sprintf("import %q as the %s %q", c.Source, either(c.Existing == 0, roles[c.Role], "existing account"), c.Name)
+		return fmt.Sprintf("import %q as the %s %q", c.Source, either(c.Existing == 0, Value(c.Role), "existing account"), c.Name)
 	case chat.BeginImport:
 		return fmt.Sprintf("begin to import %q as %q", c.Source, c.Name)
 	case chat.UpdateImport:
@@ -245,7 +252,7 @@ func importCommand(cmd chat.Command) string {
 	case chat.NoteImport:
 		return fmt.Sprintf("keep an importer's note %q", c.Key)
 	case chat.AdjustImport:
-		return fmt.Sprintf("make adjustment %d to the imported room %d, with account %d and %q", c.Op, c.Room, c.User, c.Text)
+		return fmt.Sprintf("adjust the imported room %d: %s, with account %d and %q", c.Room, Value(c.Op), c.User, c.Text)
 	case chat.RematchImport:
 		return fmt.Sprintf("match %q with account %d", c.Source, c.UID)
 	case chat.ImportMessage:
@@ -348,7 +355,7 @@ func Query(q replica.Query) string {
 	case replica.Require:
 		return fmt.Sprintf("have feature level %d in force", q.Level)
 	}
-	return fmt.Sprintf("%T", q)
+	return Typed(q)
 }
 
 func call(c *replica.Call) string {

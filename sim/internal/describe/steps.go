@@ -3,6 +3,7 @@ package describe
 import (
 	"encoding/binary"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -83,7 +84,7 @@ func Input(in replica.Input) string {
 	case replica.Knows:
 		return fmt.Sprintf("%v knows feature level %d", in.Member, in.Level)
 	}
-	return fmt.Sprintf("%T", in)
+	return words(reflect.TypeOf(in).Name())
 }
 
 // Save says what a save writes.
@@ -220,7 +221,7 @@ func Note(n replica.Note) string {
 	case replica.LogCompacted:
 		return fmt.Sprintf("the log is cut up to %d", n.Index)
 	}
-	return fmt.Sprintf("note %d", n.Kind)
+	return "notes: " + Value(n.Kind)
 }
 
 // Closings say why a feed was closed.

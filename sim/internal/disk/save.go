@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/sim/internal/describe"
 )
 
 // undo takes back changes to rows, the last one first.
@@ -60,9 +61,9 @@ func (d *Disk) setHard(h *raft.Hard) error {
 	case h == nil:
 		return nil
 	case h.Term < d.Hard.Term || h.Commit < d.Hard.Commit:
-		return fmt.Errorf("hard state goes back: %+v after %+v", *h, d.Hard)
+		return fmt.Errorf("hard state goes back: %s after %s", describe.Value(h), describe.Value(d.Hard))
 	case h.Term == d.Hard.Term && d.Hard.Vote != 0 && h.Vote != d.Hard.Vote:
-		return fmt.Errorf("second vote in a term: %+v after %+v", *h, d.Hard)
+		return fmt.Errorf("second vote in a term: %s after %s", describe.Value(h), describe.Value(d.Hard))
 	}
 	d.Hard = *h
 	return nil

@@ -13,10 +13,10 @@ import (
 // cardWidth is how wide a line of a card may be.
 const cardWidth = 260
 
-// cardLines is how long a card may be. Its story and what follows that take at most cardEnd.
-const cardLines, cardEnd = 40, storyLines + 6
+// cardLines is how long a card may be. What follows its story takes at most cardEnd.
+const cardLines, cardEnd = 40, 6
 
-// Card tells a failure in at most forty lines.
+// Card tells a failure in at most forty lines. A short log comes on top of that.
 func Card(c *Case) string {
 	var b strings.Builder
 	f := c.Result.Failure
@@ -31,8 +31,12 @@ func Card(c *Case) string {
 	c.sizes(line)
 	c.faultCount(line)
 	line("want", "%s", check.Demand(f.Checker))
+	label := "got"
 	for _, text := range rest {
-		line("got", "%s", text)
+		label, text = labelled(label, text)
+		if label != "entry" || len(f.Entries) == 0 {
+			line(label, "%s", text)
+		}
 	}
 	for _, text := range f.Entries {
 		line("entry", "%s", c.Tape.WithClientNames(text))
@@ -42,14 +46,20 @@ func Card(c *Case) string {
 			line("again", "%s", text)
 		}
 	}
-	room := func() int { return max(0, cardLines-cardEnd-strings.Count(b.String(), "\n")) }
-	for _, text := range f.Past[max(0, len(f.Past)-room()):] {
+	story := c.Story()
+	most, past := cardLines-len(story)-cardEnd, f.Past
+	room := func() int { return max(0, most-strings.Count(b.String(), "\n")) }
+	if len(f.Log) > 0 {
+		past = append([]string{"the whole log; * marks the entries about what the failure names"}, f.Log...)
+		most += len(past)
+	}
+	for _, text := range past[max(0, len(past)-room()):] {
 		line("past", "%s", c.Tape.WithClientNames(text))
 	}
 	for _, text := range f.State[max(0, len(f.State)-room()):] { // of a rough restore's story, the end matters most
 		line("then", "%s", text)
 	}
-	for i, l := range c.Story() {
+	for i, l := range story {
 		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At), describe.CutTo(l.Text, cardWidth-20))
 		if l.Here {
 			text += "   <- here"
@@ -69,6 +79,21 @@ func Card(c *Case) string {
 	}
 	line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
 	return b.String()
+}
+
+// labelled takes the label from a detail such as "expected: E_FENCED". Only the list "since" has several lines under one label.
+func labelled(before, detail string) (label, text string) {
+	label, text, found := strings.Cut(detail, ": ")
+	switch {
+	case !found || len(label) > len("expected") || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz") != "":
+		if before == "since" {
+			return before, detail
+		}
+		return "got", detail
+	case label == "expected":
+		label = "want"
+	}
+	return label, strings.TrimSpace(text)
 }
 
 // headline is what is wrong, in one line, and what more there is to say about it.
@@ -135,6 +160,9 @@ func sizeOf(p *plan.Plan) string {
 	dice := "dice on"
 	if p.Still {
 		dice = "dice off, " + describe.Count(len(p.Deviations), "accident")
+	}
+	if len(p.Moves) > 0 {
+		dice = describe.Count(len(p.Moves), "move") + " of a crowd, " + dice
 	}
 	return fmt.Sprintf("seed %d %s: %s, %s, %s, %s, %s", p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"), describe.Count(len(p.Ops), "op"),
 		dice, describe.Count(p.Machines(), "node"), describe.Count(p.Clients, "client"))

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/describe"
 )
 
 // The rules for devices, from docs/operating/recovery.md and core/session/epoch.go. A pending command runs once in the new history, and what
@@ -235,7 +236,7 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 	case a.Anchor.Index == 0 && a.MinPos.Index != 0:
 		d.s.fail(d, "%v shows no anchor, so a log that ends before entry %d would serve it", d, a.MinPos.Index)
 	case !d.parted && seen.in != nil && (a.Anchor.Index < uint64(seen.index) || a.Anchor.Check == 0):
-		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %+v", d, seen.index, seen.in, a.Anchor)
+		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %s", d, seen.index, seen.in, describe.Value(a.Anchor))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/describe"
 )
 
 // The rules for servers. They refuse a request of another epoch, and one whose anchor they lack. They refuse no other. All that
@@ -149,7 +150,7 @@ func (v *server) giveAnchor(pos replica.Pos, check uint64) {
 	s, a := v.s, anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
 	switch _, known := s.anchors.points[a]; {
 	case pos.Epoch != v.epoch || int(pos.Index) > len(v.log):
-		s.fail(nil, "%v answers at %+v, which is no position of its history", v, pos)
+		s.fail(nil, "%v answers at %s, which is no position of its history", v, describe.Value(pos))
 	case check == 0 && !v.canCheck(pos):
 	case check == 0:
 		s.fail(nil, "%v serves entry %d without a check, so nobody could notice its loss", v, pos.Index)

@@ -88,7 +88,7 @@ func (d *device) crash() {
 	if d.saving != nil && (s.oneIn(2) || d.box.NextDSeq == 0) {
 		d.store()
 	}
-	s.say(d, "%v crashes; its outbox has %d lines, at %+v", d, len(d.box.Lines), d.box.Pos)
+	s.say(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d", d, len(d.box.Lines), d.box.Pos.Index, d.box.Pos.Epoch)
 	s.markIf(d.knows.crossings > d.saved.crossings, crashWhileCrossing)
 	d.dropConnections()
 	d.begin()

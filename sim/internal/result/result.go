@@ -39,7 +39,8 @@ type Failure struct {
 	Event   uint64
 	State   []string // of each replica, then
 	Entries []string // what the committed entries hold that Text is about
-	Past    []string // what has happened to the files, subscriptions and conversations that Text names, the oldest first
+	Past    []string // what has happened to the accounts, devices, rooms and other things that Text names, the oldest first
+	Log     []string // the whole committed log, if it is short. A star marks the entries of Entries and Past
 }
 
 func (f *Failure) Error() string {
@@ -77,6 +78,10 @@ type Stats struct {
 	ChangeHeat  int        // like Heat, for timed changes of members
 
 	Porcupine crosscheck.Counts
+
+	EpilogueCalls     int               // answered calls of the epilogue, which the judge and Porcupine have got in histories of their own
+	EpilogueUnjudged  int               // those of them that only Porcupine has got, because they follow a command that the judge has no rule for
+	EpiloguePorcupine crosscheck.Counts // of these histories. Each begins with the commands that its log had already
 }
 
 // EachHeat says of every time limit how near the run has come to it, in percent.

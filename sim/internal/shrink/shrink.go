@@ -109,6 +109,7 @@ func (s *shrinker) settle() {
 		s.pass("replicas", s.dropVoters)
 		s.pass("second phases", s.dropTrials)
 		s.pass("knobs", s.resetKnobs)
+		s.pass("the crowd", s.thinMoves)
 		s.pass("deviations", s.thinDeviations)
 		s.pass("times", s.roundTimes)
 		if s.over || bytes.Equal(was, s.plan().Encode()) {
@@ -182,7 +183,7 @@ func (s *shrinker) events() uint64 {
 // other keeps a failure that nobody looked for.
 func (s *shrinker) other(r result.Result) {
 	sig := r.Signature()
-	if sig == "" || r.Failure.Checker == "budget" {
+	if sig == "" || r.Failure.Checker == "budget" || len(r.Plan.Moves) > 0 { // a crowd may rely on a move that was removed
 		return
 	}
 	if !slices.ContainsFunc(s.out.Others, func(o result.Result) bool { return o.Signature() == sig }) {

@@ -16,6 +16,7 @@ import (
 type Tape struct {
 	Steps []Step
 	Facts []Fact
+	Moves []plan.Move // of crowds
 
 	devices [][2]string // as histories call them, and whose they are
 }

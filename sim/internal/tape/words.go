@@ -113,7 +113,7 @@ func (f *Fact) lifeWords() string {
 		if d := time.Duration(f.M); d >= time.Millisecond {
 			on += fmt.Sprint(" for ", d.Round(time.Millisecond))
 		}
-		return fmt.Sprintf("fault %d: %s%s", f.N, f.Text, on)
+		return fmt.Sprintf("fault: %s%s", f.Text, on)
 	case FactHealed:
 		return "all heals"
 	}

@@ -158,7 +158,7 @@ func (c *Client) repeated(o *session.Outcome) {
 	}
 	reply := c.reply(o)
 	if reply == nil {
-		c.World.fail("client", "c%d: an outcome for nothing asked: %+v", c.Number, *o)
+		c.World.fail("client", "c%d: an outcome for nothing asked: %s", c.Number, describe.Value(o))
 		return
 	}
 	c.World.Checks.OutcomeHeard(c.dev.id, o.DSeq, reply)

@@ -8,8 +8,8 @@ import (
 	"parley/sim/plan"
 )
 
-// epilogue is what a world goes through when its history is complete: a restore, a rollback, and then the epilogues of features.
-// The judge sees none of it; all other checkers go on.
+// epilogue is what a world goes through when its clients are done: a restore, a rollback, and then the epilogues of features.
+// All checkers go on. The judge and Porcupine get further histories: see history_epilogue.go.
 func (w *World) epilogue() {
 	var due []*Epilogue
 	for _, f := range w.features {
@@ -26,6 +26,7 @@ func (w *World) epilogue() {
 	complete := w.history
 	w.history = recorder{}
 	defer func() { w.history = complete }()
+	w.recordEpilogue()
 	w.finishChanges() // a learner that was repaired last may still wait for its vote
 	if w.backup != nil && w.failure == nil {
 		w.restore()
@@ -40,6 +41,7 @@ func (w *World) epilogue() {
 			e.Run(w)
 		}
 	}
+	w.endRecording()
 }
 
 // announce tells cards and pages what the epilogue does next. To them it is a fault without an id.

@@ -84,6 +84,7 @@ func (c *crowdCluster) leader() *Server {
 
 // give makes calls of orders. Devices go on with the number that the log expects, and type the password in force.
 func (c *crowdCluster) give(s *Server, orders []crowd.Order) ([]replica.Call, []passwords) {
+	orders = c.allowed(orders)
 	w, calls, typed, given := c.w, make([]replica.Call, len(orders)), make([]passwords, len(orders)), map[chat.DeviceID]uint64{}
 	if len(orders) == 0 || !s.Up || c.Over() {
 		return nil, nil
@@ -155,6 +156,9 @@ func (c *crowdCluster) SubscriptionAt(path string) chat.Subscribe {
 }
 
 func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input) {
+	if !c.may("attach") {
+		return func(replica.Input) {}
+	}
 	s := c.running(server)
 	life := s.Life
 	send := func(input replica.Input) {
@@ -199,7 +203,11 @@ func (c *crowdCluster) Settle() {
 	}
 }
 
-func (c *crowdCluster) Restart(server int) { c.replace(c.running(server)) }
+func (c *crowdCluster) Restart(server int) {
+	if c.may("restart") {
+		c.replace(c.running(server))
+	}
+}
 
 // replace kills a server, and starts it or another.
 func (c *crowdCluster) replace(s *Server) {
@@ -217,7 +225,7 @@ func (c *crowdCluster) replace(s *Server) {
 func (c *crowdCluster) CatchUp(erase func()) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
-	if len(away) == 0 {
+	if len(away) == 0 || !c.may("catch up") {
 		return
 	}
 	s, end := away[0], w.now+time.Minute
@@ -236,7 +244,7 @@ func (c *crowdCluster) CatchUp(erase func()) {
 }
 
 func (c *crowdCluster) Leap(by time.Duration) {
-	if lead := c.leader(); lead != nil {
+	if lead := c.leader(); lead != nil && c.may("leap") {
 		lead.leap(by)
 		c.w.run(c.w.now + timing.Heartbeat)
 	}

@@ -88,7 +88,7 @@ func (w *World) found(p plan.Plan) {
 	w.epoch, w.mixed, w.wentBack, w.astray, w.digests, w.pool = 1, false, false, nil, digests{}, 2
 	w.push, w.importers, w.posts, w.watcher = pushServices{}, nil, nil, coverage.NewWatcher(w.Mark)
 	w.install(w.features)
-	w.Checks.Founded()
+	w.replaceLog(w.Checks.Founded)
 	w.push.forgotten = []string{w.Subscription(PushHosts()[0], "s1").Endpoint} // one of the pool
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()

@@ -41,7 +41,7 @@ func (w *World) restore() {
 	w.announce("a new cluster begins with the backup of entry %d", w.backup.Of.Mark.Index)
 	chain := w.chain
 	chain[len(chain)-1]++
-	w.Checks.Rewind(w.backup.Of.Mark.Index, chain)
+	w.replaceLog(func() { w.Checks.Rewind(w.backup.Of.Mark.Index, chain) })
 	w.chain, w.epoch, w.astray, w.digests = chain, w.epoch+1, nil, digests{}
 	w.watcher = coverage.NewWatcher(w.Mark)
 	for i := range w.own {

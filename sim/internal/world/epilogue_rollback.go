@@ -77,7 +77,7 @@ func (w *World) rollBackAll() {
 	w.dismiss()
 	w.shutDown()
 	w.announce("all servers are put back to their copies: entries %d to %d are lost", at+1, len(w.Checks.Log))
-	w.Checks.RolledBack(at)
+	w.replaceLog(func() { w.Checks.RolledBack(at) })
 	w.files.forgetHistory()
 	w.astray, w.digests, w.wentBack = nil, digests{}, true
 	for i := range w.own {

@@ -13,16 +13,16 @@ import (
 const porcupineBudget = 300_000
 
 // askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and fails no world.
-func (w *World) askPorcupine(h *lin.History) {
+func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 	if w.failure != nil || slices.Contains(w.without, check.Porcupine) {
-		return
+		return crosscheck.Counts{}
 	}
 	w.Checks.Looked(check.Porcupine)
 	report := crosscheck.Check(h, crosscheck.Options{Budget: porcupineBudget, Whole: true})
-	w.stats.Porcupine = report.Counts
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
 		f := report.Findings[i]
 		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text)) // a card cuts long lines
 		w.failure.Rule = f.Rule
 	}
+	return report.Counts
 }

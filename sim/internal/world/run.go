@@ -80,7 +80,10 @@ func (w *World) Result() result.Result {
 		r.Begun = append(r.Begun, min(c.item, len(w.Plan.Script(c.Number))))
 	}
 	r.History = w.judge(&r)
-	w.askPorcupine(r.History)
+	w.stats.Porcupine = w.askPorcupine(r.History)
+	if failed := w.judgeEpilogue(); failed != nil {
+		r.History, r.Report = failed, lin.Report{}
+	}
 	r.Stats, r.Failure = w.statistics(), w.failure
 	if f := r.Failure; f != nil && f.Checker == stopped {
 		r.Failure, r.Stopped = nil, w.dump()

@@ -256,6 +256,7 @@ func (s *Server) step(in replica.Input) {
 		w.answerOperators(s)
 	}
 	w.Checks.Replying(step)
+	w.recording.stepped(s, in)
 	died := s.midway != nil && s.dieMidway()
 	s.perform()
 	if died {

@@ -70,6 +70,12 @@ type World struct {
 	stats   result.Stats
 	trace   trace
 
+	recording   *epilogueRecorder // nil outside the epilogue
+	epilogues   []epilogueHistory
+	logNo       int // how often a restore, a rollback or a new cluster has replaced the log
+	judgedLogNo int // that of the history which is being judged
+	moves       crowdMoves
+
 	features []Feature
 	ops      map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
 	strikes  map[plan.FaultKind]strike
@@ -148,6 +154,7 @@ func New(p plan.Plan, o Config) *World {
 	w.history.h.Events = make([]lin.Event, 0, min(100+eventsPerOp*len(p.Ops), 10_000))
 	w.Checks, w.watcher, w.atlas = check.New(observed{w}, findings{w}), coverage.NewWatcher(w.Mark), atlas{w}
 	w.still.list(p.Deviations)
+	w.moves = newCrowdMoves(p.Moves)
 	w.beginStep("begin", -1)
 	w.birth()
 	w.schedule()
@@ -238,10 +245,7 @@ func (w *World) fail(checker, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		text += w.explanation(checker, text)
 		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleIn(checker, text), Text: text, At: w.now, Event: w.stats.Events}
-		if checker != "liveness" {
-			w.failure.Entries = w.entriesBehind(text)
-		}
-		w.failure.Past = w.pastOf(checker, text)
+		w.addPast(w.failure)
 		for _, s := range w.Servers {
 			if s.Up || s.member() {
 				w.failure.State = append(w.failure.State, s.line())

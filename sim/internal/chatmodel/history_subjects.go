@@ -1,0 +1,321 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+)
+
+// A thing is what entries and failures are about: an *Account, *Device, *Conversation, *Message or *File, the
+// chat.InviteHash of an invite, link or token, or a topic.
+type thing any
+
+// A topic is a word for something that the whole cluster has, such as a part of the name of a setting.
+type topic string
+
+// How much something is about a thing.
+const (
+	aside   = 1 // it only takes part, like the author of a send
+	named   = 3
+	changed = 5 // of a failure: it is what is wrong
+)
+
+type weighted struct {
+	thing  thing
+	weight int
+}
+
+type subjects []weighted
+
+func (s subjects) weightOf(x thing) int {
+	if i := slices.IndexFunc(s, func(w weighted) bool { return w.thing == x }); i >= 0 {
+		return s[i].weight
+	}
+	return 0
+}
+
+// add keeps the highest weight of each thing, and ignores those that were not found.
+func (s *subjects) add(weight int, list ...thing) {
+	for _, x := range list {
+		switch x {
+		case (*Account)(nil), (*Device)(nil), (*Conversation)(nil), (*Message)(nil), (*File)(nil), chat.InviteHash{}:
+			continue
+		}
+		if i := slices.IndexFunc(*s, func(w weighted) bool { return w.thing == x }); i >= 0 {
+			(*s)[i].weight = max((*s)[i].weight, weight)
+		} else {
+			*s = append(*s, weighted{x, weight})
+		}
+	}
+}
+
+// addTopics takes the words of a text in the singular.
+func (s *subjects) addTopics(weight int, text string) {
+	for _, word := range strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
+		if word != "max" {
+			s.add(weight, topic(strings.TrimSuffix(word, "s")))
+		}
+	}
+}
+
+// subjectsOfEntries returns by index what each command names, and what it has changed without naming it.
+func (m *Model) subjectsOfEntries() []subjects {
+	about := make([]subjects, len(m.entries)+1)
+	for i, e := range m.entries {
+		if e != nil {
+			about[i+1] = m.subjectsOfCommand(e, uint64(i+1))
+		}
+	}
+	m.eachChange(func(x thing, weight int, lists ...[]uint64) {
+		for _, index := range slices.Concat(lists...) {
+			if index > 0 && m.entry(index) != nil {
+				about[index].add(weight, x)
+			}
+		}
+	})
+	return about
+}
+
+// subjectsOfCommand goes by the types of the fields, so a new command needs no case here.
+func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
+	cmd := e.given()
+	_, sends := cmd.(chat.Send)
+	describe.Walk([]any{e.command, cmd, e.result.UID, e.result.Conversation}, func(field any) {
+		switch x := field.(type) {
+		case chat.UID:
+			s.add(cmp.Or(when(sends, aside), named), m.Account(x))
+		case chat.ConversationID:
+			s.add(named, m.Conversation(x))
+		case chat.FileID:
+			s.add(named, m.File(x))
+		case chat.InviteHash:
+			s.add(named, x)
+		case chat.DeviceID:
+			if d := m.devices[x]; d != nil {
+				s.add(named, d)
+				s.add(aside, d.Account)
+			}
+		case string:
+			s.add(cmp.Or(when(sends, aside), named), m.Named(x, index-1))
+			s.add(named, m.conversationsCalled(x, e.caller, index-1)...)
+		}
+	})
+	call := describe.Call(cmd)
+	for _, one := range s {
+		if v, ok := one.thing.(*Conversation); ok {
+			s.add(named, v.numbered(call.Seq), v.numbered(call.Root))
+		}
+	}
+	s.addTopics(named, governed(e))
+	_, void := cmd.(chat.Void)
+	aboutCaller := e.result.Code == chat.OK && len(s) == 0 && !void && !sends
+	s.add(cmp.Or(when(aboutCaller, named), aside), e.caller, m.devices[e.device])
+	s.add(changed, e.message, e.subject, e.invite)
+	s.add(named, m.sharingIdentifiers(cmd)...)
+	return s
+}
+
+// governed returns the topics of a command that changes something for the whole cluster.
+func governed(e *entry) string {
+	switch c := e.given().(type) {
+	case chat.Set:
+		return c.Name + when(strings.HasPrefix(c.Name, "push"), " notification") + when(c.Name == "login-policy", " device")
+	case chat.SetBucket:
+		return "file bucket"
+	case chat.ConfirmRestore:
+		return "file notification provider"
+	case chat.SetProvider, chat.MoveProvider:
+		return "provider sign"
+	case chat.Raise:
+		return "level"
+	}
+	return when(e.erases, "erasure erased retention")
+}
+
+// sharingIdentifiers returns the files and devices that a command means by an upload's key or by a subscription.
+func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
+	switch c := cmd.(type) {
+	case chat.ReserveFile:
+		for _, f := range m.files {
+			list = append(list, when(f.upload.Key == c.Key && f.upload.Sum == c.Sum, f))
+		}
+	case chat.Notified:
+		for _, item := range c.Items {
+			list = append(list, first(m.everOpen(), func(d *Device) bool { return slices.Contains(d.subscription.entries(), item.Subscription) }))
+		}
+	}
+	return list
+}
+
+// conversationsCalled returns what an account means by a name at a position, and all rooms that have ever had that name.
+func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []thing) {
+	if other := m.Named(name, pos); other != nil && by != nil {
+		return []thing{first(by.directs, func(v *Conversation) bool { return v.Partner(by) == other })}
+	}
+	for _, v := range when(chat.IsRoom(name), m.conversations) {
+		if slices.ContainsFunc(v.name, func(had version[string]) bool { return strings.EqualFold(had.value, name) }) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
+func (v *Conversation) numbered(seq uint64) *Message {
+	if seq == 0 || seq > uint64(len(v.Messages)) {
+		return nil
+	}
+	return v.Messages[seq-1]
+}
+
+func (s span) ends() []uint64 { return []uint64{s.since, s.until} }
+
+// eachChange tells for each thing which entries have changed it.
+func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
+	for _, a := range m.accounts {
+		tell(a, changed, a.span.ends(), a.admin.entries(), a.guest.entries(), a.suspended.entries(), a.profile.entries(), a.notify.entries(),
+			a.choices.entries(), a.reset.entries(), a.link.entries(), a.factors.entries(), a.inDoubt.entries(), []uint64{a.password, a.erased})
+		for _, b := range a.blocks {
+			tell(a, changed, []uint64{b.since, b.until})
+		}
+		for _, d := range a.everOpen {
+			tell(d, changed, d.span.ends(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
+			tell(a, named, d.span.ends())
+		}
+	}
+	for _, v := range m.conversations {
+		tell(v, changed, v.name.entries(), v.archived.entries(), v.shared.entries(), v.retention.entries(), v.erased.entries(),
+			v.topic.entries(), v.ownersOnly.entries(), v.autoJoin.entries(), []uint64{uint64(v.ID), v.deleted})
+		for _, member := range v.memberships {
+			tell(v, named, member.span.ends(), member.owner.entries())
+			tell(member.Account, named, member.span.ends(), member.owner.entries(), member.level.entries())
+		}
+		for _, msg := range v.Messages {
+			tell(msg, changed, msg.activity.entries(), []uint64{msg.swept})
+			for _, e := range msg.versions() {
+				tell(msg, changed, []uint64{e.Index})
+			}
+		}
+	}
+	for _, f := range m.files {
+		tell(f, changed, f.entries())
+	}
+	for _, p := range m.programs {
+		for _, token := range p.token {
+			tell(token.value, changed, p.token.entries())
+		}
+	}
+}
+
+// subjectsOfFailure returns what a text names by a number, a name, a quotation or an entry, and the last entry that can be its cause.
+func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s subjects, last uint64) {
+	last = uint64(len(m.entries))
+	s.addTopics(aside+1, checker+" "+text)
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:(){}[]\n\"", r) })
+	var seqs []uint64
+	for i := 1; i < len(words); i++ {
+		n, _ := strconv.ParseUint(words[i], 10, 64)
+		switch label := words[i-1]; {
+		case n == 0:
+		case label == "message" || label == "seq" || label == "root":
+			seqs = append(seqs, n)
+		case label == "entry" || label == "position" || label == "after" && strings.Contains(text, "after: "):
+			isPosition := i >= 2 && (words[i-2] == "at" || words[i-2] == "to")
+			if n < uint64(len(about)) && !isPosition {
+				s.addOfEntry(about[n])
+				last = cmp.Or(when(checker == "history", n), last) // the judge speaks long after the entry
+			}
+		case slices.Contains(strings.Fields(idLabels), label) || strings.Contains(text, " ("+words[i]+")"):
+			s.add(changed, m.Account(chat.UID(n)), m.Conversation(chat.ConversationID(n)), m.File(chat.FileID(n)))
+		}
+	}
+	m.addNamed(&s, words, about)
+	m.addQuoted(&s, text)
+	m.addRelated(&s, seqs)
+	return s, last
+}
+
+// idLabels are the words that stand before an id, in sentences, fields and columns. An id is the index of the entry that made the thing.
+const idLabels = "id uid account author owner partner creator maker other conversation conv room file files"
+
+func (s *subjects) addOfEntry(entry subjects) {
+	for _, one := range entry {
+		s.add(min(changed, one.weight+2), one.thing)
+	}
+}
+
+// addNamed adds what has one of some words for its name.
+func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
+	for _, word := range words {
+		s.add(named, m.conversationsCalled(word, nil, Now)...)
+		for _, a := range filter(m.accounts, func(a *Account) bool { return strings.EqualFold(a.Name, word) }) {
+			s.add(cmp.Or(when(a.Lives(), named), aside), a)
+		}
+	}
+	for _, d := range m.everOpen() {
+		names := []string{d.Label(), describe.Device(session.DeviceID(d.ID)), describe.Value(d.ID)}
+		if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(words, name) }) {
+			s.add(named, d)
+		}
+	}
+	for _, one := range slices.Concat(about...) {
+		if hash, ok := one.thing.(chat.InviteHash); ok {
+			whole := fmt.Sprintf("%x", hash[:])
+			begins := func(word string) bool {
+				return len(word) >= 8 && strings.HasPrefix(whole, strings.TrimSuffix(word, "…"))
+			}
+			s.add(changed, when(slices.ContainsFunc(words, begins), hash))
+		}
+	}
+}
+
+// addQuoted adds the messages that have ever had a quoted text, and the last file of that name.
+func (m *Model) addQuoted(s *subjects, text string) {
+	for i, quoted := range strings.Split(text, `"`) {
+		body, _ := strconv.Unquote(`"` + quoted + `"`)
+		if i%2 == 0 || body == "" {
+			continue
+		}
+		if files := filter(m.files, func(f *File) bool { return f.file.Name == body }); files != nil {
+			s.add(named, files[len(files)-1])
+		}
+		for _, v := range m.conversations {
+			for _, msg := range v.Messages {
+				s.add(changed, when(!msg.Notice && slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == body }), msg))
+			}
+		}
+	}
+}
+
+// addRelated adds what the subjects belong to, and the messages that have these numbers in their conversations.
+func (m *Model) addRelated(s *subjects, seqs []uint64) {
+	for i := 0; i < len(*s); i++ {
+		switch x := (*s)[i].thing.(type) {
+		case *File:
+			s.add(named, x.Message, topic("file"))
+		case *Device:
+			s.add(named, x.Account)
+		case *Message:
+			s.add(named, m.Conversation(x.Conversation), m.Account(x.Author))
+		case *Conversation:
+			for _, seq := range seqs {
+				s.add(named, x.numbered(seq))
+			}
+		case chat.InviteHash:
+			if at := slices.IndexFunc(m.entries, func(e *entry) bool { return e != nil && e.makes(x) }); at >= 0 {
+				s.add(named, m.entries[at].caller, m.Account(m.entries[at].result.UID))
+			}
+		}
+	}
+}
+
+// makes says that a command has brought a hash into the log. Its invite, link or token may end with its maker's rights.
+func (e *entry) makes(hash chat.InviteHash) (so bool) {
+	describe.Walk(e.command, func(field any) { so = so || field == hash })
+	return so && e.result.Code == chat.OK
+}

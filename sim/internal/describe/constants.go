@@ -1,0 +1,92 @@
+package describe
+
+import (
+	"reflect"
+	"strconv"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// constantName returns the name of a constant, or else its number.
+func constantName(t reflect.Type, n uint64) string {
+	if names := constantNames(t); n < uint64(len(names)) && names[n] != "" {
+		return names[n]
+	}
+	return strconv.FormatUint(n, 10)
+}
+
+// constantNames returns the names of a type's constants, by value.
+func constantNames(t reflect.Type) []string {
+	switch t {
+	case reflect.TypeFor[chat.FileState]():
+		return []string{chat.FileReserved: "reserved", chat.FileStored: "stored", chat.FileLost: "lost"}
+	case reflect.TypeFor[chat.ImportRole]():
+		return []string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot", chat.AsDeleted: "deleted account",
+			chat.AsLabel: "label"}
+	case reflect.TypeFor[chat.AdjustOp]():
+		return []string{chat.AdjustAddMember: "add member", chat.AdjustAddOwner: "add owner",
+			chat.AdjustRemoveMember: "remove member", chat.AdjustMakePrivate: "make private",
+			chat.AdjustArchive: "archive", chat.AdjustReopen: "reopen", chat.AdjustName: "name",
+			chat.AdjustTopic: "topic", chat.AdjustRecordRestore: "record restore"}
+	case reflect.TypeFor[chat.Reach]():
+		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
+	case reflect.TypeFor[chat.NotifyLevel]():
+		return []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything", chat.NotifyMentions: "mentions",
+			chat.NotifyNothing: "nothing"}
+	case reflect.TypeFor[chat.TokenFailure]():
+		return []string{chat.TokenUnanswered: "unanswered", chat.TokenRefused: "refused", chat.TokenInvalid: "invalid",
+			chat.TokenExpired: "expired"}
+	case reflect.TypeFor[chat.Placement]():
+		return []string{chat.InConversation: "in conversation", chat.InThread: "in thread", chat.InBoth: "in both"}
+	case reflect.TypeFor[chat.RoomOption]():
+		return []string{chat.OwnersOnly: "owners only", chat.AutoJoin: "auto join"}
+	case reflect.TypeFor[chat.EventKind]():
+		return []string{chat.MessageEvent: "message", chat.UndeliverableEvent: "undeliverable",
+			chat.CatchUpEvent: "catch up", chat.EditEvent: "edit", chat.JoinedEvent: "joined",
+			chat.LeftEvent: "left", chat.RemovedEvent: "removed", chat.OwnerEvent: "owner",
+			chat.MemberEvent: "member", chat.ErasedEvent: "erased"}
+	case reflect.TypeFor[chat.EndReason]():
+		return []string{chat.LoggedOut: "logged out", chat.TakenOver: "taken over", chat.AccountDeleted: "account deleted",
+			chat.DeviceClosed: "device closed"}
+	case reflect.TypeFor[chat.Way]():
+		return []string{chat.ByPassword: "password", chat.ByProvider: "provider", chat.ByCode: "code",
+			chat.ByRecoveryCode: "recovery code", chat.ByPasskey: "passkey", chat.ByApproval: "approval",
+			chat.ByRescue: "rescue", chat.ByFreshProof: "fresh proof", chat.BySinglePassword: "single password",
+			chat.ByNewFactor: "new factor"}
+	case reflect.TypeFor[replica.PreviewKind]():
+		return []string{replica.PreviewRetention: "retention", replica.PreviewRoom: "room",
+			replica.PreviewAccount: "account"}
+	case reflect.TypeFor[replica.ListKind]():
+		return []string{replica.Mentions: "mentions", replica.FollowedThreads: "followed threads", replica.Pins: "pins",
+			replica.Files: "files"}
+	case reflect.TypeFor[replica.ContentKind]():
+		return []string{replica.OfMessage: "message", replica.OfSummary: "summary", replica.OfTest: "test"}
+	case reflect.TypeFor[replica.NoteKind]():
+		return []string{replica.SpaceShort: "space short", replica.SpaceGone: "space gone", replica.SpaceBack: "space back",
+			replica.Quarantined: "quarantined", replica.Refilled: "refilled", replica.Diverged: "diverged",
+			replica.LogMended: "log mended", replica.EntriesRotten: "entries rotten",
+			replica.Administered: "administered", replica.RollbackReported: "rollback reported",
+			replica.WrongGuess: "wrong guess", replica.GuessRefused: "guess refused",
+			replica.WrongCode: "wrong code"}
+	case reflect.TypeFor[replica.Why]():
+		return Closings[:]
+	case reflect.TypeFor[chat.ProfileParts]():
+		return combinations("name", "title", "status")
+	case reflect.TypeFor[chat.NotifyParts]():
+		return combinations("pause", "quiet hours", "text")
+	}
+	return nil
+}
+
+// combinations names all sets of some bits, which are given from the lowest on.
+func combinations(bits ...string) []string {
+	names := []string{"nothing"}
+	for _, bit := range bits {
+		for _, lower := range names {
+			names = append(names, strings.TrimPrefix(lower+" and "+bit, "nothing and "))
+		}
+	}
+	return names
+}

@@ -1,0 +1,46 @@
+package shrink
+
+import (
+	"slices"
+
+	"parley/sim/plan"
+)
+
+// thinMoves removes what crowds do: first whole turns, then all moves of one kind, then single moves.
+func (s *shrinker) thinMoves() {
+	if !s.listMoves() {
+		return
+	}
+	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Turn: m.Turn}, true })
+	s.listMoves()
+	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Do: m.Do}, !m.IsTurn() })
+	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return m, !m.IsTurn() })
+}
+
+// listMoves writes the moves that the run makes into the plan, and says that it has some.
+func (s *shrinker) listMoves() bool {
+	if s.over || s.out.Now.Failure.Checker == "crash" { // which leaves no tape
+		return false
+	}
+	s.reset(func(p *plan.Plan) { p.Moves = s.o.Record(*p).Moves })
+	return len(s.plan().Moves) > 0
+}
+
+// thinMovesBy removes groups of moves. The first move stays, because a plan without any allows all.
+func (s *shrinker) thinMovesBy(groupOf func(plan.Move) (group plan.Move, removable bool)) {
+	places := map[plan.Move]int{}
+	for _, m := range s.plan().Moves {
+		group, removable := groupOf(m)
+		if _, known := places[group]; removable && !known {
+			places[group] = len(places)
+		}
+	}
+	s.thin(len(places), func(p plan.Plan, kept []bool) plan.Plan {
+		first := p.Moves[0]
+		p.Moves = slices.DeleteFunc(slices.Clone(p.Moves), func(m plan.Move) bool {
+			group, removable := groupOf(m)
+			return removable && !kept[places[group]] && m != first
+		})
+		return p
+	})
+}

@@ -1,0 +1,267 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
+	"parley/sim/internal/check"
+	"parley/sim/internal/describe"
+)
+
+// The judge and Porcupine see the epilogue in histories of its own. A restore, a rollback or a new cluster ends one and begins the
+// next. Both need a history that starts with an empty cluster, so each begins with the commands that its log had already.
+//
+// Most callers of an epilogue have no client. So calls and answers are recorded where they enter and leave the servers.
+
+// epilogueRecorder records the calls to one log. Its times come from a counter.
+type epilogueRecorder struct {
+	meta        lin.Meta
+	now         uint64
+	base        raft.Index // the length of the log when the recording began
+	committedAt []uint64   // of each entry
+	firstCalled map[commandNumber]uint64
+	open        map[serverCall]openCall
+	answered    map[commandNumber]raft.Index
+	calls       []timedCall
+}
+
+type commandNumber struct {
+	device session.DeviceID
+	dseq   uint64
+}
+
+type serverCall struct {
+	server raft.ID
+	call
+}
+
+type openCall struct {
+	*replica.Call
+	at        uint64
+	committed raft.Index // the length of the log at that time
+}
+
+// timedCall is a call with its answer. Both have their times in T.
+type timedCall struct{ call, answer *lin.Event }
+
+// epilogueHistory is a history that waits for the end of the world to be judged.
+type epilogueHistory struct {
+	whole    *lin.History
+	judged   *lin.History // the part before the first command that is beyond the judge
+	unjudged int          // calls behind that
+	calls    int          // that servers have answered in it
+	onlyVoid bool         // Porcupine has no use for them
+	logNo    int          // see World.logNo
+}
+
+// recordEpilogue begins a history with the log as it is now.
+func (w *World) recordEpilogue() {
+	w.recording = &epilogueRecorder{meta: w.meta(), base: raft.Index(len(w.Checks.Log)), firstCalled: map[commandNumber]uint64{},
+		open: map[serverCall]openCall{}, answered: map[commandNumber]raft.Index{}}
+	w.recording.follow(w.Checks)
+}
+
+// replaceLog ends the present history, lets a function cut or empty the checkers' log, and begins the next history.
+func (w *World) replaceLog(replace func()) {
+	w.endRecording()
+	replace()
+	w.logNo++
+	w.recordEpilogue()
+}
+
+// tick leaves a gap, in which the call of an entry that nobody was seen to ask for finds its time.
+func (r *epilogueRecorder) tick() uint64 {
+	r.now += 2
+	return r.now
+}
+
+func (r *epilogueRecorder) follow(k *check.Checks) {
+	for len(r.committedAt) < len(k.Log) {
+		r.committedAt = append(r.committedAt, r.tick())
+	}
+}
+
+// stepped records the calls and answers of a server's step. Outside the epilogue r is nil.
+func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
+	if r == nil {
+		return
+	}
+	calls, _ := in.(replica.Calls)
+	for i := range calls.List {
+		c := &calls.List[i]
+		r.open[serverCall{s.ID, call{c.Conn, c.ID}}] = openCall{c, r.tick(), raft.Index(len(r.committedAt))}
+		if n := (commandNumber{c.Device, c.DSeq}); c.Command != nil && r.firstCalled[n] == 0 {
+			r.firstCalled[n] = r.now
+		}
+	}
+	r.follow(s.w.Checks)
+	for i := range s.Out.Replies {
+		reply := &s.Out.Replies[i]
+		key := serverCall{s.ID, call{reply.Conn, reply.ID}}
+		switch c, known := r.open[key]; {
+		case !known || c.Device == session.DeviceID{}: // the log tells what operators and programs do
+		case c.Command != nil:
+			r.commandAnswered(s.w.Checks, c, reply)
+		default:
+			r.readAnswered(s.w.Checks, c, reply)
+		}
+		delete(r.open, key)
+	}
+}
+
+// commandAnswered records the first answer that claims to come from the log. Other refusals leave no trace.
+func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
+	n, was := commandNumber{c.Device, c.DSeq}, k.Ledger.Devices[c.Device].Decided(c.DSeq)
+	decided := reply.Class == session.Applied && reply.Code == "" ||
+		was != nil && was.At == reply.Pos.Index && reply.Code == string(reply.Result.Code)
+	if !decided || r.answered[n] != 0 || was != nil && was.At <= r.base {
+		return
+	}
+	r.answered[n] = reply.Pos.Index
+	call, answer := transcribeCommand(k, n, c.Command, reply)
+	r.add(call, answer, r.firstCalled[n], r.tick())
+}
+
+// readAnswered leaves out a stale read that has missed an entry, which it may.
+func (r *epilogueRecorder) readAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
+	if reply.Code != "" || c.Stale && reply.Pos.Index < c.committed {
+		return
+	}
+	if call := transcribe.Query(c.Query); call.Op != "" && !inWarningRoom(k, &call) {
+		call.Dev = describe.Device(c.Device)
+		r.add(call, transcribe.Answer(call.Op, reply), c.at, r.tick())
+	}
+}
+
+func (r *epilogueRecorder) add(call, answer lin.Event, from, to uint64) {
+	id := uint64(len(r.calls) + 1)
+	call.E, call.ID, call.P, call.T = lin.Inv, id, id, from
+	answer.ID, answer.T = id, to
+	r.calls = append(r.calls, timedCall{&call, &answer})
+}
+
+// endRecording keeps the present history, if any device was answered in it.
+func (w *World) endRecording() {
+	r, k := w.recording, w.Checks
+	w.recording = nil
+	if r == nil || w.failure != nil || len(r.calls) == 0 {
+		return
+	}
+	h := epilogueHistory{calls: len(r.calls), logNo: w.logNo}
+	h.onlyVoid = !slices.ContainsFunc(r.calls, func(c timedCall) bool { return c.call.Op != lin.OpVoid })
+	r.follow(k)
+	r.addFromLog(k)
+	h.whole = r.history(k)
+	h.judged = h.whole
+	if i := slices.IndexFunc(k.Ledger.Executed, func(e check.Executed) bool { return e.BeyondJudge }); i >= 0 {
+		end := uint64(k.Ledger.Executed[i].At)
+		h.judged = r.before(end, h.whole)
+		for _, c := range r.calls[:h.calls] {
+			h.unjudged += int(bit(c.answer.Pos >= end))
+		}
+	}
+	w.epilogues = append(w.epilogues, h)
+}
+
+// addFromLog adds the commands to which no answer was recorded. Each takes effect at the moment of its commit.
+func (r *epilogueRecorder) addFromLog(k *check.Checks) {
+	for i := range k.Ledger.Executed {
+		e := &k.Ledger.Executed[i]
+		if n := (commandNumber{e.Device, e.DSeq}); e.DSeq != 0 && r.answered[n] == 0 {
+			reply := replica.Reply{Code: string(e.Result.Code), Pos: replica.Pos{Index: e.At}, Result: e.Result}
+			call, answer := transcribeCommand(k, n, e.Command, &reply)
+			r.add(call, answer, r.committedAt[e.At-1]-1, r.committedAt[e.At-1])
+		}
+	}
+	for _, c := range k.OperatorCommands() {
+		if !inWarningRoom(k, &c.Call) {
+			answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
+			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
+		}
+	}
+	if slices.ContainsFunc(k.Ledger.Model.Conversations(), isWarningRoom) { // without feeds, nothing else may show it
+		call := otherCommand(chat.WarningRoom)
+		call.Dev, call.Dseq = lin.Operator, 1<<50
+		r.add(call, lin.Event{E: lin.OK, Pos: 1}, 0, 1) // the first entry of a log is no command
+	}
+}
+
+// history puts calls and answers in the order of time, and adds what only the log knows.
+func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
+	events := make([]*lin.Event, 0, 2*len(r.calls))
+	for _, c := range r.calls {
+		events = append(events, c.call, c.answer)
+	}
+	slices.SortFunc(events, func(a, b *lin.Event) int { return cmp.Or(cmp.Compare(a.T, b.T), cmp.Compare(a.ID, b.ID)) })
+	out := recorder{h: lin.History{Meta: r.meta, Events: make([]lin.Event, 0, len(events)+2*len(k.Log))}}
+	for _, e := range events {
+		out.add(*e)
+	}
+	out.phase(lin.PhaseWhole)
+	out.entries(k)
+	for i := range k.Ledger.Executed {
+		e := &k.Ledger.Executed[i]
+		for _, id := range closedUnseen(e) { // a claim closes them before it logs in
+			out.put(lin.Event{E: lin.Entry, Op: lin.OpLogout, Pos: uint64(e.At) - bit(e.Claims), Dev: describe.Device(session.DeviceID(id))})
+		}
+	}
+	out.end()
+	return &out.h
+}
+
+// before returns the part of the recorder's history that lies before a position.
+func (r *epilogueRecorder) before(end uint64, whole *lin.History) *lin.History {
+	out := recorder{h: lin.History{Meta: r.meta}, t: uint64(whole.Len())}
+	for _, e := range whole.Events {
+		if e.E != lin.End && e.Pos < end && (e.E != lin.Inv || r.calls[e.ID-1].answer.Pos < end) {
+			out.put(e)
+		}
+	}
+	out.end()
+	return &out.h
+}
+
+// judgeEpilogue has the judge and Porcupine check the epilogue's histories. It returns the one that fails, or nil.
+func (w *World) judgeEpilogue() *lin.History {
+	for _, h := range w.epilogues {
+		if w.failure != nil {
+			break
+		}
+		w.judgedLogNo = h.logNo
+		w.stats.EpilogueCalls += h.calls
+		w.stats.EpilogueUnjudged += h.unjudged
+		w.certify(h.judged)
+		if !h.onlyVoid {
+			w.stats.EpiloguePorcupine.Add(w.askPorcupine(h.whole))
+		}
+		if w.failure != nil {
+			w.failure.Text = strings.Replace(w.failure.Text+"\n", "\n", ", in a history of the epilogue\n", 1)
+			return h.whole
+		}
+	}
+	return nil
+}
+
+// certify has the judge verify the order that the positions claim. Crowds aim at refusals, so it does not matter how many of those
+// the judge has no rule for. It checks the other answers all the same.
+func (w *World) certify(h *lin.History) {
+	if slices.Contains(w.without, "history") || slices.Contains(w.without, check.Certificate) {
+		return
+	}
+	w.Checks.Looked("history")
+	report := lin.Check(h, lin.Options{Certificate: true})
+	i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Rule != lin.RuleVacuous })
+	if i < 0 {
+		return
+	}
+	f, core := report.Findings[i], cmp.Or(report.Core, &lin.Core{})
+	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(core.Text, "\n"))
+	w.failure.Rule = f.Rule
+}
