@@ -48,6 +48,7 @@
 //	model.go, uid.go       the specification, written from the chat semantics, not from the code
 //	admin.go, devices.go   what administrators do in it; ended devices and reset links
 //	sign_in.go             linked accounts, and sign-ins without a name
+//	closings.go            devices that the log closes without a call
 //	takeover.go            which device a takeover ends at the limit of devices
 //	notifications.go       who may change notifications
 //	room_history.go, room_state.go,

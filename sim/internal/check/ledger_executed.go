@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -42,13 +43,16 @@ func (l *Ledger) keepOutcome(at raft.Index, req *replica.Request) {
 // isBeyondJudge says that the judge has no rule for a command, or that its effect depends on the feature level at which rooms and
 // tokens were made. No history shows that.
 func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
-	switch cmd.(type) {
+	switch c := cmd.(type) {
 	case chat.AdjustImport:
 		return true
 	case chat.CleanRooms, chat.LeaveRooms:
 		return !l.Model.KnowsMakers()
 	case chat.Offboard:
-		return !l.Model.KnowsHolders()
+		return !c.KeepTokens && !l.Model.KnowsHolders()
+	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser: // they archive the rooms that the account has made beyond its limit
+		limit, _ := strconv.Atoi(l.Model.Setting("max-rooms"))
+		return !l.Model.KnowsMakers() && limit < len(l.Model.Conversations())
 	}
 	return false
 }

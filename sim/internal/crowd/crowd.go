@@ -1,8 +1,8 @@
 // Package crowd is the workload that tries the rules of the chat, and who may see what. A few people give commands in quick rounds,
 // good and bad ones, and read everything in every way while those commit. It checks nothing: chatmodel does.
 //
-// The clients of a world cannot do this. Each of their calls costs a stream, an outbox and a place in the judge's history, and the
-// judge has no rule for many refusals. So the crowd comes last, talks to the servers directly, and takes what it knows from the model.
+// The clients of a world cannot do this. Each of their calls costs a stream and a place in an outbox, and their history may have only
+// few refusals that the judge has no rule for. So the crowd comes last, talks to the servers directly, and takes what it knows from the model.
 package crowd
 
 import (

@@ -52,7 +52,7 @@ func Command(c chat.Command) string {
 		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport:
 		return importCommand(c)
 	case chat.SetProfile:
-		return fmt.Sprintf("set %s of the profile, from %+q", Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
+		return fmt.Sprintf("set %s of the profile, from %.30q", Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
 	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
 		return roomCommand(c)
 	case chat.Void:
@@ -76,6 +76,10 @@ func Command(c chat.Command) string {
 		return fmt.Sprintf("offboard %q, hand over to %q %s", c.Name, c.To, Call(c).Body)
 	case chat.TakeHook:
 		return fmt.Sprintf("take over webhook %d%s", c.ID, either(c.Hash == chat.InviteHash{}, "", " with a new token"))
+	case chat.Block:
+		return fmt.Sprintf("block %q", c.Name)
+	case chat.Unblock:
+		return fmt.Sprintf("unblock %q", c.Name)
 	case chat.Suspend:
 		return fmt.Sprintf("suspend %q", c.Name)
 	case chat.Set:

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/sim/internal/check"
@@ -31,16 +32,7 @@ func Card(c *Case) string {
 	c.sizes(line)
 	c.faultCount(line)
 	line("want", "%s", check.Demand(f.Checker))
-	label := "got"
-	for _, text := range rest {
-		label, text = labelled(label, text)
-		if label != "entry" || len(f.Entries) == 0 {
-			line(label, "%s", text)
-		}
-	}
-	for _, text := range f.Entries {
-		line("entry", "%s", c.Tape.WithClientNames(text))
-	}
+	c.details(line, rest)
 	if c.Tape != nil && c.stuck() {
 		for _, text := range c.repeats() {
 			line("again", "%s", text)
@@ -79,6 +71,21 @@ func Card(c *Case) string {
 	}
 	line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
 	return b.String()
+}
+
+// details writes what the checker says beside its rule, and the entries that it names. Each entry stands once.
+func (c *Case) details(line func(label, format string, args ...any), rest []string) {
+	label, entries := "got", c.Result.Failure.Entries
+	for _, text := range rest {
+		label, text = labelled(label, text)
+		number, _, _ := strings.Cut(text, " ")
+		if label != "entry" || !slices.ContainsFunc(entries, func(e string) bool { return strings.HasPrefix(e, number+" ") }) {
+			line(label, "%s", text)
+		}
+	}
+	for _, text := range entries {
+		line("entry", "%s", c.Tape.WithClientNames(text))
+	}
 }
 
 // labelled takes the label from a detail such as "expected: E_FENCED". Only the list "since" has several lines under one label.

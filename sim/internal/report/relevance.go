@@ -100,7 +100,7 @@ func (c *Case) named() (list []tape.Who) {
 	}
 	rest = slices.DeleteFunc(rest, func(line string) bool { return strings.Contains(line, "those of [") }) // disks that are compared
 	for _, word := range strings.Fields(head + " " + strings.Join(rest, " ")) {
-		if who := tape.FirstNamed(word); who.Kind != 0 && !strings.Contains(word, ".") && !slices.Contains(list, who) {
+		if who := tape.FirstNamed(word); who.Kind != 0 && !strings.ContainsAny(word, `."`) && !slices.Contains(list, who) {
 			list = append(list, who)
 		}
 	}

@@ -57,6 +57,9 @@ func (f *Fact) Words() string {
 		}
 		return fmt.Sprintf("answers %v: %s", f.To, f.Text)
 	case FactPush:
+		if f.To.Kind == 0 {
+			return "pushes " + f.Text
+		}
 		return fmt.Sprintf("pushes to %v %s", f.To, f.Text)
 	case FactHeard:
 		return fmt.Sprintf("hears from %v: %s", f.To, f.Text)

@@ -49,7 +49,7 @@ func (c *crowdCluster) move(do string, arg int) (int, bool) {
 
 func (c *crowdCluster) may(do string) bool {
 	_, ok := c.move(do, 0)
-	return ok
+	return ok && !c.Over()
 }
 
 func (c *crowdCluster) Turn(name string, left int) (int, bool) {

@@ -42,7 +42,11 @@ func (w *World) addPast(f *result.Failure) {
 		named = w.entriesNamed(f.Text)
 	}
 	for _, n := range named {
-		f.Entries = append(f.Entries, fmt.Sprintf("%d of term %d: %s", n, w.Checks.Log[n-1].Term, w.entryText(n)))
+		e, level := w.Checks.Log[n-1], ""
+		if e.Kind == raft.Command && len(e.Data) > 0 {
+			level = fmt.Sprint(", level ", e.Data[0])
+		}
+		f.Entries = append(f.Entries, fmt.Sprintf("%d of term %d%s: %s", n, e.Term, level, w.entryText(n)))
 	}
 	past := w.snapshotsInstalled(f.Text)
 	if isAboutChat(f.Checker) {

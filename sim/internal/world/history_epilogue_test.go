@@ -1,0 +1,88 @@
+//go:build slow || nightly
+
+package world
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	lin "parley/linearizability"
+	"parley/sim/internal/check"
+	"parley/sim/plan"
+)
+
+// withCrowd is a world of one server that has lived through some faults and a crowd, and is not judged yet.
+func withCrowd(t *testing.T, faults ...plan.Fault) *World {
+	t.Helper()
+	w := start(plan.Plan{Seed: 1, Voters: 1, Clients: 2, Newest: true, Chaos: plan.Span(3 * time.Second), Knobs: plan.PlainKnobs(),
+		Network: plan.PlainNetwork(), Faults: faults, Ops: []plan.Op{{ID: 1, Kind: plan.DoSend}, {ID: 2, Kind: "crowd"}, {ID: 3, Kind: "crowd"}}})
+	w.Live()
+	if w.failure != nil {
+		t.Fatal(w.failure)
+	}
+	return w
+}
+
+// The judge and Porcupine each notice a wrong answer between a restore and a rollback, and one after both.
+func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
+	t.Parallel()
+	w := withCrowd(t, plan.Fault{ID: 4, Kind: plan.BackupRestore, On: "n1", At: plan.Span(2 * time.Second)},
+		plan.Fault{ID: 5, Kind: plan.ClusterRollback, On: "n1"})
+	if w.judgeEpilogue() != nil || len(w.epilogues) != 2 {
+		t.Fatalf("%d histories, failure %v", len(w.epilogues), w.failure)
+	}
+	for n, h := range w.epilogues {
+		var send *lin.Event
+		for i := range h.whole.Events {
+			if e := &h.whole.Events[i]; e.E == lin.OK && e.Conv != nil {
+				send = e
+			}
+		}
+		send.Seq += 100
+		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
+			w.failure, w.without = nil, []string{other}
+			if w.judgeEpilogue() != h.whole {
+				t.Fatalf("%s misses a wrong number in history %d", checker, n)
+			}
+			wantInFailure(t, w, checker, "in a history of the epilogue")
+		}
+		send.Seq -= 100
+	}
+}
+
+// A failure's past has the last command that changed an account, a device, a room or a message, however each of them names it.
+func TestPastHasTheLastChangeOfEachThing(t *testing.T) {
+	t.Parallel()
+	w, lastChange := withCrowd(t), map[string]uint64{}
+	for _, e := range w.Checks.Ledger.Executed {
+		r, at := e.Result, uint64(e.At)
+		if r.Code != chat.OK {
+			continue
+		}
+		switch c := e.Command.(type) {
+		case chat.SetRole, chat.Suspend:
+			lastChange[fmt.Sprint("account ", r.UID)] = at
+		case chat.ChangeRoom:
+			lastChange[fmt.Sprintf("room {id %d}", r.Conversation)] = at
+		case chat.Edit:
+			lastChange[fmt.Sprintf("message %d of conversation %d", c.Seq, r.Conversation)] = at
+		}
+		for _, id := range e.Closed {
+			lastChange["device "+w.model().DeviceName(id)] = at
+		}
+	}
+	if len(lastChange) < 8 {
+		t.Fatalf("the crowd has changed only %v", lastChange)
+	}
+	for thing, at := range lastChange {
+		w.failure = nil
+		w.fail("answers", "something is wrong with %s", thing)
+		if !slices.ContainsFunc(w.failure.Past, func(line string) bool { return strings.Contains(line, fmt.Sprintf("entry %d:", at)) }) {
+			t.Errorf("the past of %s lacks entry %d, %s:\n%s", thing, at, w.entryText(at), strings.Join(w.failure.Past, "\n"))
+		}
+	}
+}
