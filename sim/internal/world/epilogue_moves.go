@@ -3,6 +3,7 @@ package world
 import (
 	"slices"
 
+	"parley/core/replica"
 	"parley/sim/internal/crowd"
 	"parley/sim/internal/describe"
 	"parley/sim/plan"
@@ -60,10 +61,14 @@ func (c *crowdCluster) Turn(name string, left int) (int, bool) {
 
 func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", drawn) }
 
-// allowed returns the orders that the plan has not left out.
+// allowed returns the orders that the plan has not left out. Checks rely on the feature level that a crowd asks for, so without
+// that request a world could fail in the same way, and have no bug.
 func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
 	if len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil {
 		return orders
 	}
-	return slices.DeleteFunc(slices.Clone(orders), func(o crowd.Order) bool { return !c.may(describe.Kind(o.Command, o.Query)) })
+	return slices.DeleteFunc(slices.Clone(orders), func(o crowd.Order) bool {
+		_, needed := o.Query.(replica.Require)
+		return !needed && !c.may(describe.Kind(o.Command, o.Query))
+	})
 }
