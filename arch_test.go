@@ -96,8 +96,8 @@ var rooms = []room{
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel crowd check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
-	{name: "sim/internal/report", ours: ofSim("describe tape check result shrink"), std: simStd, tests: inSim("world simtest")},
-	{name: "sim", ours: ofSim("timing coverage tape check result world workload shrink report") + judge, std: simStd,
+	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + judge, std: simStd, tests: inSim("world simtest")},
+	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
 		tests: "sim/internal/chatmodel sim/internal/crowd sim/internal/describe realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
@@ -261,7 +261,7 @@ var rooms = []room{
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
 	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
-		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
+		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},

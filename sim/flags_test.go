@@ -6,9 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"parley/sim/internal/report"
 )
 
 // runPlan runs a plan as the flags say.
@@ -29,11 +32,25 @@ func seedFlags(seed uint64, profile Profile) string {
 	return fmt.Sprintf("-seed=%d -profile=%s", seed, profile)
 }
 
-// show tells a world that has passed, and how much of it Porcupine has checked.
-func show(t *testing.T, r *Result) {
+// show tells a single world that has not failed, and draws it if -html asks for that. again is how to repeat it.
+func show(t *testing.T, again string, r *Result) {
 	t.Helper()
-	if r.Failure == nil && r.Stopped == "" {
-		tell(t, r.String()+": nothing found\n"+r.Stats.Porcupine.String())
+	if r.Failure != nil {
+		return
+	}
+	picture := "go test ./sim " + again + ` -html="$PWD/run.html"`
+	if *htmlFlag != "" {
+		c := Options{Until: *untilFlag}.Case(r.Plan)
+		c.Repro = "go test ./sim " + again
+		writeTo(t, *htmlFlag, func(w io.Writer) error { return WriteReport(w, &c) })
+		path, err := filepath.Abs(*htmlFlag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		picture = "open " + path + " in a browser"
+	}
+	if r.Stopped == "" {
+		tell(t, r.String()+": nothing found\n"+r.Stats.Porcupine.String()+"\n\n"+strings.TrimSpace(report.Summary(r, picture)))
 	}
 }
 

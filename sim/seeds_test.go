@@ -28,7 +28,7 @@ var (
 	seedsFlag   = flag.String("seeds", "", "run one world for each seed of a range, such as 1-100")
 	twinFlag    = flag.Bool("twin", false, "run every world twice, and fail if the two runs differ")
 	logFlag     = flag.String("log", "", "with -seed or -plan: write one line for each event to this file")
-	htmlFlag    = flag.String("html", "", "with -seed or -plan: write a page about the failure to this file")
+	htmlFlag    = flag.String("html", "", "with -seed or -plan: write a picture of the run to this file")
 	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: stop after this event, and print the state of each server and client")
 	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: reduce a failing world to what the failure needs")
 	saveFlag    = flag.Bool("save", false, "with -shrink: save the small plan in testdata/regress, where TestRegressions runs it")
@@ -67,7 +67,7 @@ func TestPlan(t *testing.T) {
 		return
 	}
 	r := runPlan(t, readPlan(t, *planFlag))
-	show(t, &r)
+	show(t, "-plan="+*planFlag, &r)
 	judge(t, "-plan="+*planFlag, &r)
 }
 
@@ -104,6 +104,9 @@ func TestSeeds(t *testing.T) {
 	if !slices.Contains([]Profile{Lite, Std, Long}, Profile(*profileFlag)) {
 		t.Fatalf("-profile=%s: want lite, std or long", *profileFlag)
 	}
+	if *htmlFlag != "" && from != to {
+		tell(t, "with several seeds, -html draws only a world that fails; -seed=N draws any")
+	}
 	var all Stats
 	var judged, unmodelled, nothing int
 	vacuous, profile := 0, Profile(*profileFlag)
@@ -127,7 +130,7 @@ func TestSeeds(t *testing.T) {
 		all.Events += r.Stats.Events
 		all.Acknowledged += r.Stats.Acknowledged
 		if from == to {
-			show(t, &r)
+			show(t, seedFlags(seed, profile), &r)
 		} else if testing.Verbose() {
 			t.Log(r.String())
 		}
@@ -308,10 +311,14 @@ func TestARunIsTheSameEveryTime(t *testing.T) {
 	}
 }
 
-// With -seed and no -run, only that world runs.
+// With -seed and no -run, only that world runs. It tells its story, and -html draws it although it passes.
 func TestSeedRunsOnlyItsWorld(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command(os.Args[0], "-test.v", "-seed=3").CombinedOutput()
+	page := filepath.Join(t.TempDir(), "run.html")
+	out, err := exec.Command(os.Args[0], "-test.v", "-seed=3", "-html="+page).CombinedOutput()
+	if html, _ := os.ReadFile(page); !strings.Contains(string(html), `"passed":true`) || !strings.Contains(string(out), "open "+page) {
+		t.Errorf("the page has %d bytes\n%s", len(html), out)
+	}
 	if text := string(out); err != nil || strings.Count(text, "=== RUN") != 1 || strings.Count(text, "nothing found") != 1 || !strings.Contains(text, "seed 3: ") ||
 		!strings.Contains(text, "Porcupine checked ") {
 		t.Errorf("%v\n%s", err, out)

@@ -111,6 +111,7 @@ One run is called a world. Its plan lists the servers, the faults and what the c
 generates a plan, and the same seed always gives the same run. Checkers watch each step. If one finds
 a broken rule, the world fails and prints a card: a short report of what went wrong.
 
+  parleysim play                    watch a cluster in a browser, and try to break it
   parleysim run --seed=4711         run one world
   parleysim fleet --seeds=1-10000   run many worlds, on all cores
   parleysim shrink --seed=4711      if it fails, find a small plan that fails in the same way
@@ -137,7 +138,7 @@ The manual is docs/internals/simulator.md.`,
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return &exitError{exitUsage, err, cmd.CommandPath() + " --help shows its flags"}
 	})
-	root.AddCommand(newRun(io), newFleet(io), newReplay(io), newShrink(io), newReport(io), newMutants(io), newGuards(io), newExplore(io), newCrashes(io))
+	root.AddCommand(newRun(io), newPlay(io), newFleet(io), newReplay(io), newShrink(io), newReport(io), newMutants(io), newGuards(io), newExplore(io), newCrashes(io))
 	for _, c := range root.Commands() {
 		if c.Args == nil {
 			c.Args = noArgs

@@ -51,8 +51,9 @@ func newReport(io stdio) *cobra.Command {
 	c := &shrinkCommand{stdio: io}
 	cmd := &cobra.Command{
 		Use: "report --plan=FILE|--seed=SEED", Short: "Write what happened in a world as a web page or a log",
-		Long: "report writes what happened in a world, failing or not, as a page that needs no network and no\n" +
-			"other file, or as a log with a line for each event and a column for each node.",
+		Long: "report draws a whole run, failing or not: the servers' roles, the faults, and the clients' calls.\n" +
+			"You can zoom in to single packets, and follow one message. The page is one file, and needs no network.\n\n" +
+			"--log writes a text instead, with a line for each event and a column for each server and client.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.html == "" && c.log == "" {
 				return usage("report needs --html=FILE or --log=FILE")

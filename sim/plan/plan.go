@@ -111,6 +111,11 @@ type Op struct {
 	Kind   OpKind `json:"op"`
 	To     int    `json:"to,omitempty"`   // of an account
 	Rest   Span   `json:"rest,omitempty"` // before it
+
+	// A send with a Text is timed: the client gives that one message at At, whatever its script is doing. It is left out if
+	// the client is not signed in then, or if the chaos is over.
+	At   Span   `json:"at,omitempty"`
+	Text string `json:"text,omitempty"`
 }
 
 // Fault is one thing that goes wrong, at a time, for a time.
@@ -151,6 +156,7 @@ const (
 	MaxVoters   = 7
 	MaxMachines = 12 // voters and spares
 	maxClients  = 64
+	maxText     = 1000 // bytes of a timed send
 	MaxChaos    = Span(10_000 * time.Hour)
 	maxLiveness = Span(10 * time.Minute) // somebody is busy all that time
 )
@@ -164,11 +170,11 @@ func (p *Plan) VoterIDs() []raft.ID {
 	return ids
 }
 
-// Script is what one client does.
+// Script is what one client does, without its timed sends.
 func (p *Plan) Script(client int) []Op {
 	var ops []Op
 	for _, o := range p.Ops {
-		if o.Client == client {
+		if o.Client == client && o.Text == "" {
 			ops = append(ops, o)
 		}
 	}

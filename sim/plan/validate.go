@@ -45,7 +45,12 @@ func (c Catalog) Check(p *Plan) error {
 			return fmt.Errorf("fault %d: %w", f.ID, err)
 		}
 	}
+	texts := map[string]bool{}
 	for _, o := range p.Ops {
+		if o.Text != "" && texts[o.Text] {
+			return fmt.Errorf("op %d: another send has the text %q, and the checkers tell messages apart by their texts", o.ID, o.Text)
+		}
+		texts[o.Text] = true
 		if err := c.checkOp(p, o); err != nil {
 			return fmt.Errorf("op %d: %w", o.ID, err)
 		}
@@ -92,6 +97,12 @@ func (c Catalog) checkOp(p *Plan, o Op) error {
 		return fmt.Errorf("there is no client %d", o.Client)
 	case o.To < 0 || o.To >= p.Clients:
 		return fmt.Errorf("there is no account %d", o.To)
+	case o.Text != "" && o.Kind != DoSend:
+		return fmt.Errorf("only a send can have a text, and this is %q", o.Kind)
+	case o.At != 0 && o.Text == "":
+		return errors.New("only a send with a text can have a time")
+	case len(o.Text) > maxText:
+		return fmt.Errorf("its text has %d bytes, want at most %d", len(o.Text), maxText)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Package report tells a failure: as a card in a terminal, as a log of all events, and as a page with a timeline.
+// Package report tells a run: as a summary or a card in a terminal, as a log of all events, and as a page with a timeline.
 package report
 
 import (

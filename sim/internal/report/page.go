@@ -1,71 +1,51 @@
 package report
 
 import (
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"parley/core/raft"
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
-	"parley/sim/internal/result"
 	"parley/sim/internal/shrink"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
 
-// The page of a failure. What is on it stands here as data; page.html, page.css and page.js show it. All of
+// The page of a run. What is on it stands here as data, and the files in the folder page show it. All of
 // it goes into one file that needs no network. Whatever a history says is shown as text: the data is JSON
 // in which no "<" stands, and the script makes text nodes of it, never HTML.
 
-//go:embed page.html
-var pageHTML string
-
-//go:embed page.css
-var pageCSS string
-
-//go:embed page.js
-var pageJS string
-
 // WriteReport writes a page that shows a run, failed or not, and needs nothing else: no network, no other file.
 func WriteReport(w io.Writer, c *Case) error {
-	var p *picture
-	if c.Result.Failure != nil {
-		p = c.picture()
-	} else {
-		p = c.passed().picture()
-		p.Passed, p.Card = true, c.Result.String()
-	}
-	data, err := json.Marshal(p)
+	data, err := Picture(c)
 	if err != nil {
-		return fmt.Errorf("write a report: %w", err)
+		return err
 	}
-	page := strings.NewReplacer("/*STYLE*/", pageCSS, "/*DATA*/", string(data), "/*SCRIPT*/", pageJS).Replace(pageHTML)
-	_, err = io.WriteString(w, page)
-	return err
+	return writePage(w, json.RawMessage(data), "report.js", "", "'none'")
 }
 
-// passed is a run in which nothing is wrong, told as one that ends with its last event.
-func (c *Case) passed() *Case {
-	told, last := *c, &result.Failure{Text: "nothing is wrong in this world"}
-	if n := len(c.Tape.Steps); n > 0 {
-		last.At = c.Tape.Steps[n-1].At
+// Picture returns all that the page shows of a run, as JSON.
+func Picture(c *Case) ([]byte, error) {
+	porcupine, err := c.porcupinePage()
+	if err != nil {
+		return nil, fmt.Errorf("draw Porcupine's picture: %w", err)
 	}
-	told.Result.Failure = last
-	return &told
+	p := c.picture()
+	p.Porcupine = porcupine
+	return json.Marshal(p)
 }
 
 // picture is all that the page shows.
 type picture struct {
+	overview
 	Passed  bool          `json:"passed"`
 	Checker string        `json:"checker"`
 	Head    string        `json:"head"`
 	Want    string        `json:"want"`
 	Got     []string      `json:"got"`
-	State   []string      `json:"state"`
 	Repro   string        `json:"repro"`
 	Card    string        `json:"card"`
 	Plan    string        `json:"plan"`
@@ -78,7 +58,6 @@ type picture struct {
 	Lanes   []string      `json:"lanes"`
 	Steps   []pageStep    `json:"steps"`
 	Packets []pageMail    `json:"packets"`
-	Faults  []pageFault   `json:"faults"`
 	Saves   []pageSave    `json:"saves"`
 	Story   []pageLine    `json:"story"`
 	Here    int           `json:"here"`
@@ -93,16 +72,14 @@ type pageStep struct {
 	Cone  bool        `json:"c"`
 	Dull  bool        `json:"d"` // heartbeats and the like
 	Texts []string    `json:"x"`
-	News  [][4]uint64 `json:"n,omitempty"` // what changed about whom: node, what, to, and more
+	News  [][3]uint64 `json:"n,omitempty"` // what changed about whom: node, what, to
 }
 
 // What News are about.
 const (
-	newsUp     = iota + 1 // 0 down, 1 up, 2 paused
-	newsRole              // kind; more: term
-	newsLog               // in memory
-	newsDisk              // on disk
-	newsCommit            // of this replica
+	newsLog    = iota // in memory
+	newsDisk          // on disk
+	newsCommit        // of this replica
 )
 
 type pageMail struct {
@@ -113,13 +90,6 @@ type pageMail struct {
 	Kind string `json:"k"`
 	Text string `json:"x"`
 	Fate string `json:"z"` // ok, lost, shut, missed, double, late
-}
-
-type pageFault struct {
-	Step  int    `json:"a"`
-	Until int64  `json:"u"` // ns
-	On    string `json:"o"`
-	Text  string `json:"x"`
 }
 
 type pageSave struct {
@@ -142,7 +112,7 @@ type picturing struct {
 	place  []int // of each step of the tape among those shown; -1: not
 	sent   map[mailKey][]int
 	saving map[tape.Who]int
-	healed time.Duration // when all faults ended
+	times  []int64 // of each step of the tape
 }
 
 type mailKey struct {
@@ -152,9 +122,7 @@ type mailKey struct {
 }
 
 func (c *Case) picture() *picture {
-	f := c.Result.Failure
-	head, got := c.headline()
-	p := &picture{Checker: f.Checker, Head: head, Want: check.Demand(f.Checker), Got: got, State: f.State, Repro: c.Repro, Card: Card(c),
+	p := &picture{Passed: c.Result.Failure == nil, Head: whoRan(&c.Result), Repro: c.Repro, Card: c.Result.String(),
 		Plan: string(c.Result.Plan.Encode()), Still: c.Result.Plan.Still}
 	for n := range c.Result.Plan.Clients {
 		p.Lanes = append(p.Lanes, tape.Client(n).String())
@@ -166,16 +134,17 @@ func (c *Case) picture() *picture {
 		p.Seen = append(p.Seen, d.String())
 	}
 	c.sized(p)
-	d := picturing{c: c, p: p, sent: map[mailKey][]int{}, saving: map[tape.Who]int{}, healed: time.Duration(plan.MaxChaos)}
-	for _, f := range c.Tape.Facts {
-		if f.Kind == tape.FactHealed {
-			d.healed = c.Tape.Steps[f.Step].At
-		}
-	}
+	d := picturing{c: c, p: p, sent: map[mailKey][]int{}, saving: map[tape.Who]int{}, times: distinctTimes(c.Tape)}
 	d.steps()
 	for i := range c.Tape.Facts {
 		d.fact(&c.Tape.Facts[i])
 	}
+	d.overview()
+	if p.Passed {
+		return p
+	}
+	p.Head, p.Got = c.headline()
+	p.Checker, p.Want, p.Card = c.Result.Failure.Checker, check.Demand(c.Result.Failure.Checker), Card(c)
 	for _, l := range c.Story() {
 		p.Story = append(p.Story, pageLine{d.place[l.Step], l.Text})
 		if l.Here {
@@ -208,12 +177,15 @@ func (c *Case) sized(p *picture) {
 // steps takes those steps of the tape that came to something.
 func (d *picturing) steps() {
 	t := d.c.Tape
-	crux := d.c.crux()
+	crux := []int{len(t.Steps) - 1}
+	if !d.p.Passed {
+		crux = d.c.crux()
+	}
 	cone := t.CausalPast(crux)
 	d.place = make([]int, len(t.Steps))
 	for i := range t.Steps {
 		d.place[i] = -1
-		s := pageStep{Event: t.Steps[i].Event, At: int64(t.Steps[i].At), Who: t.WhoOf(i).String(), Cone: cone[i], Cause: -1}
+		s := pageStep{Event: t.Steps[i].Event, At: d.times[i], Who: t.WhoOf(i).String(), Cone: cone[i], Cause: -1}
 		s.Texts, s.News = d.told(i)
 		s.Dull = t.Dull(i)
 		if len(s.Texts) == 0 && !cone[i] {
@@ -228,7 +200,7 @@ func (d *picturing) steps() {
 }
 
 // told is what a step says and changes.
-func (d *picturing) told(i int) (texts []string, news [][4]uint64) {
+func (d *picturing) told(i int) (texts []string, news [][3]uint64) {
 	texts = []string{}
 	who := d.c.Tape.WhoOf(i)
 	facts := d.c.Tape.FactsOf(i)
@@ -245,28 +217,22 @@ func (d *picturing) told(i int) (texts []string, news [][4]uint64) {
 	return texts, news
 }
 
-func newsOf(f *tape.Fact) [][4]uint64 {
+func newsOf(f *tape.Fact) [][3]uint64 {
 	if f.On.Kind != 'n' {
 		return nil
 	}
 	n := uint64(f.On.N)
 	switch f.Kind {
 	case tape.FactBorn:
-		return [][4]uint64{{n, newsUp, 1}, {n, newsDisk, f.M}}
-	case tape.FactWoke:
-		return [][4]uint64{{n, newsUp, 1}}
+		return [][3]uint64{{n, newsDisk, f.M}}
 	case tape.FactDied:
-		return [][4]uint64{{n, newsUp, 0}, {n, newsRole, 0, 0}, {n, newsLog, 0}}
-	case tape.FactPaused:
-		return [][4]uint64{{n, newsUp, 2}}
-	case tape.FactRole:
-		return [][4]uint64{{n, newsRole, f.M, f.N}}
+		return [][3]uint64{{n, newsLog, 0}, {n, newsCommit, 0}}
 	case tape.FactLog:
-		return [][4]uint64{{n, newsLog, f.N}}
+		return [][3]uint64{{n, newsLog, f.N}}
 	case tape.FactDurable:
-		return [][4]uint64{{n, newsDisk, f.M}}
+		return [][3]uint64{{n, newsDisk, f.M}}
 	case tape.FactCommit:
-		return [][4]uint64{{n, newsCommit, f.N}}
+		return [][3]uint64{{n, newsCommit, f.N}}
 	}
 	return nil
 }
@@ -297,12 +263,7 @@ func (d *picturing) fact(f *tape.Fact) {
 			}
 		}
 	case tape.FactFault:
-		text, on := f.Words(), ""
-		if f.To.Kind != 0 {
-			on = f.To.String()
-		}
-		until := min(d.c.Tape.Steps[f.Step].At+time.Duration(f.M), d.healed)
-		d.p.Faults = append(d.p.Faults, pageFault{Step: at, Until: int64(until), On: on, Text: text})
+		d.p.Faults = append(d.p.Faults, d.fault(f))
 	case tape.FactBegun:
 		d.saving[f.On] = len(d.p.Saves) + 1
 		d.p.Saves = append(d.p.Saves, pageSave{On: f.On.String(), From: at, To: -1, Text: fmt.Sprintf("save %d: %s", f.N, f.Text)})

@@ -19,6 +19,7 @@ type Tape struct {
 	Moves []plan.Move // of crowds
 
 	devices [][2]string // as histories call them, and whose they are
+	outline Outline
 }
 
 // Step is one event of a run, or a stretch of it outside any event: the beginning, the healing.

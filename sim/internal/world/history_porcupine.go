@@ -9,16 +9,13 @@ import (
 	"parley/sim/internal/check"
 )
 
-// porcupineBudget is in steps, for each name and conversation. It bounds the time that a world can spend on a search.
-const porcupineBudget = 300_000
-
 // askPorcupine has Porcupine check the history of a world that has not failed. What it cannot decide is counted, and fails no world.
 func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 	if w.failure != nil || slices.Contains(w.without, check.Porcupine) {
 		return crosscheck.Counts{}
 	}
 	w.Checks.Looked(check.Porcupine)
-	report := crosscheck.Check(h, crosscheck.Options{Budget: porcupineBudget, Whole: true})
+	report := crosscheck.Check(h, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
 		f := report.Findings[i]
 		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text)) // a card cuts long lines

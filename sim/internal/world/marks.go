@@ -16,6 +16,9 @@ import (
 // Mark notes that something happened to somebody, and wakes the faults that wait for it.
 func (w *World) Mark(m plan.Mark, on plan.Target) {
 	w.stats.Marks[m]++
+	if o := w.outliner; o != nil && m == coverage.DamageForbidden {
+		o.Spared = append(o.Spared, w.tape.Here())
+	}
 	for i := range w.lurking {
 		l := &w.lurking[i]
 		if l.fault.When != m || l.left == 0 || w.now < time.Duration(l.fault.At) || w.healed {

@@ -145,6 +145,7 @@ func (w *World) step() {
 // beginStep starts a step of the tape, if there is one.
 func (w *World) beginStep(name string, cause int) {
 	if w.tape.Tape != nil {
+		w.outliner.endStep()
 		w.tape.Begin(tape.Step{At: w.now, Event: w.stats.Events, Cause: cause, Name: name, Lines: w.history.written + len(w.history.h.Events)})
 	}
 }

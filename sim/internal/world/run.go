@@ -29,9 +29,14 @@ func (w *World) Live() {
 			panic(broken)
 		}
 	}()
+	defer w.outliner.endStep()
+	w.outliner.phase("chaos")
 	w.run(time.Duration(w.Plan.Chaos))
+	w.outliner.phase("liveness")
 	w.duty()
+	w.outliner.phase("convergence")
 	w.recover()
+	w.outliner.phase("epilogue")
 	w.epilogue()
 }
 

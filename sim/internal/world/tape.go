@@ -69,6 +69,7 @@ func (t taper) begun(s *Server, save *replica.Save, d time.Duration) {
 	if t.Tape == nil {
 		return
 	}
+	s.w.outliner.saveBegun(s, save)
 	f := tape.Fact{Kind: tape.FactBegun, On: tape.Node(s.ID), N: save.Seq, M: uint64(d), Say: s.saving.Saying, Nth: s.saving.Nth, Text: describe.Save(save)}
 	if n := len(save.Append); n > 0 {
 		f.Last = uint64(save.Append[n-1].Index)
@@ -112,6 +113,7 @@ func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied ra
 		t.Tell(tape.Fact{Kind: tape.FactApplied, On: on, N: uint64(s.Status.Applied)})
 	}
 	t.put(s)
+	s.w.outliner.serverStepped(s, in)
 }
 
 // put tells what a step puts out for clients.
@@ -144,6 +146,7 @@ func (t taper) took(c *Client, in session.ClientInput) {
 	if t.Tape == nil {
 		return
 	}
+	c.World.outliner.clientStepped(c, in)
 	on := tape.Client(c.Number)
 	switch in := in.(type) {
 	case session.Submit:
@@ -174,6 +177,7 @@ func (t taper) device(c *Client) {
 func (t taper) heard(c *Client, from *stream, p *replica.Push) {
 	if t.Tape != nil {
 		t.Tell(tape.Fact{Kind: tape.FactHeard, On: tape.Client(c.Number), To: tape.Node(from.server.ID), N: p.Event.Index, Text: describe.Push(p)})
+		c.World.outliner.delivered(c, from.server, p)
 	}
 }
 

@@ -16,6 +16,7 @@
 //	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd, jobs
 //	history*.go                   what the judge and Porcupine read
 //	trace.go, tape.go, marks.go   what is recorded of a run: its hash, its steps, and the situations that it has met
+//	outline.go                    what the picture shows: the states of servers and links, and the way of each call
 //	explanation.go, diagnosis.go  what a failure says beside its rule
 //	feature.go, view.go           what packages workload and check see of all that
 //	own.go                        checks and faults that a caller brings
@@ -96,6 +97,7 @@ type World struct {
 	even     bool           // Liveness.Even of the phase that is on
 	budget   uint64         // events
 	tape     taper
+	outliner *outliner
 	still    stillness
 	until    uint64 // stop behind this event; 0: do not
 	without  []string
@@ -156,8 +158,10 @@ func New(p plan.Plan, o Config) *World {
 	w.still.list(p.Deviations)
 	w.moves = newCrowdMoves(p.Moves)
 	w.beginStep("begin", -1)
+	w.outliner = newOutliner(w)
 	w.birth()
 	w.schedule()
+	w.scheduleSends()
 	return w
 }
 

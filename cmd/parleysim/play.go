@@ -1,0 +1,139 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/sim"
+)
+
+// playCommand is `parleysim play`.
+type playCommand struct {
+	stdio
+	conditions
+	seed, plan string
+	port       uint16
+}
+
+func newPlay(s stdio) *cobra.Command {
+	c := &playCommand{stdio: s, conditions: conditions{codec: "copy"}}
+	cmd := &cobra.Command{
+		Use: "play [--seed=SEED|--plan=FILE]", Short: "Watch a simulated cluster in a browser, and try to break it",
+		Long: "play serves a page on this machine, and prints its address. It begins with three calm servers and\n" +
+			"two people, and has three short lessons.\n\n" +
+			"Choose a moment, and send a message, crash or pause a server, cut a link, damage a disk, or cut all\n" +
+			"power. Each click edits the plan, and runs the world again with all checkers. You can undo it, and\n" +
+			"save the plan for go test ./sim -plan=FILE. Ctrl+C stops serving.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
+	}
+	f := cmd.Flags()
+	f.StringVar(&c.seed, "seed", "", "begin with the world of this `SEED`: a number, or any text")
+	f.StringVar(&c.plan, "plan", "", "begin with the plan in `FILE`; - is standard input")
+	f.StringVar(&c.profile, "profile", string(sim.Lite), "the size of the seed's world: lite or std")
+	f.Uint16Var(&c.port, "port", 0, "listen on this `PORT` of 127.0.0.1 (default: a free one)")
+	return cmd
+}
+
+func (c *playCommand) run(ctx context.Context) error {
+	page, err := c.page()
+	if err != nil {
+		return err
+	}
+	listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", c.port))
+	if err != nil {
+		return &exitError{exitNo, err, "without --port, parleysim play takes a free port"}
+	}
+	server := &http.Server{Handler: newPlayHandler(page), ReadHeaderTimeout: 10 * time.Second}
+	defer context.AfterFunc(ctx, func() { server.Close() })()
+	fmt.Fprintf(c.out, "Open http://%s/ in a browser. Ctrl+C stops serving.\n", listener.Addr())
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func (c *playCommand) page() ([]byte, error) {
+	if err := c.check(); err != nil {
+		return nil, err
+	}
+	var start *sim.Plan
+	if c.seed != "" || c.plan != "" {
+		p, err := c.chosen(c.stdio, c.seed, c.plan)
+		if err != nil {
+			return nil, err
+		}
+		start = &p
+	}
+	var page bytes.Buffer
+	if err := sim.WritePlayground(&page, start); err != nil {
+		return nil, &exitError{code: exitData, err: err}
+	}
+	return page.Bytes(), nil
+}
+
+// maxPlayRequest is in bytes.
+const maxPlayRequest = 1 << 20
+
+// newPlayHandler serves the page, and runs its worlds. It keeps no state: each request brings its plan.
+func newPlayHandler(page []byte) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.Write(page)
+	})
+	turn := make(chan struct{}, 1) // one world at a time bounds the memory
+	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
+		request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPlayRequest))
+		if err != nil { // after any other error, nobody is left to read this
+			http.Error(w, "this plan is too large to play: the limit is 1 MiB", http.StatusRequestEntityTooLarge)
+			return
+		}
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-turn }()
+			answerPlay(w, request)
+		case <-r.Context().Done():
+		}
+	})
+	return onlyOwnPage(mux)
+}
+
+func answerPlay(w http.ResponseWriter, request []byte) {
+	picture, err := sim.Play(request)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Write(picture)
+}
+
+// onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, or under
+// a name of their own that resolves to 127.0.0.1.
+func onlyOwnPage(next http.Handler) http.Handler {
+	next = http.NewCrossOriginProtection().Handler(next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, _, err := net.SplitHostPort(r.Host)
+		if err != nil {
+			host = r.Host
+		}
+		if host != "127.0.0.1" && host != "localhost" {
+			http.Error(w, "open the address that parleysim play has printed", http.StatusForbidden)
+			return
+		}
+		h := w.Header()
+		h.Set("Content-Security-Policy", "frame-ancestors 'none'")
+		h.Set("Cross-Origin-Resource-Policy", "same-origin")
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Cache-Control", "no-store")
+		next.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,249 @@
+//go:build slow || nightly
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"parley/internal/tier"
+)
+
+// tab is a page in Chromium. Its methods end the test if they fail.
+type tab struct {
+	t   testing.TB
+	ctx context.Context
+}
+
+func openTab(t testing.TB, url string, width int64) tab {
+	path := tier.Tool(t, cmp.Or(os.Getenv("PARLEY_CHROMIUM"), "chromium-headless-shell"), "google-chrome", "chromium")
+	ctx, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.ExecPath(path), chromedp.StartTimeout(2*time.Minute), chromedp.Flag("no-sandbox", os.Geteuid() == 0),
+		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)
+	t.Cleanup(stop)
+	ctx, _ = chromedp.NewContext(ctx, chromedp.WithListener(func(event any) {
+		if thrown, ok := event.(*runtime.EventExceptionThrown); ok {
+			t.Errorf("a script has thrown: %+v", thrown.ExceptionDetails.Exception)
+		}
+	}))
+	p := tab{t, ctx}
+	p.must(chromedp.Do(ctx, chromedp.EmulateViewport(width, 900), chromedp.Navigate(url)))
+	return p
+}
+
+func (p tab) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// await waits until an expression has a true value, and returns that. In it, $ finds an element.
+func (p tab) await(format string, args ...any) string {
+	p.t.Helper()
+	expression := fmt.Sprintf(format, args...)
+	value, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](`(async ($, end) => {
+		for (; Date.now() < end; await new Promise(requestAnimationFrame)) {
+			const value = `+expression+`;
+			if (value) return String(value);
+		}
+		throw new Error(document.body.innerText.slice(0, 2000));
+	})((s) => document.querySelector(s), Date.now() + 60000)`, chromedp.EvalAwaitPromise))
+	if err != nil {
+		p.t.Fatalf("%s: %v", expression, err)
+	}
+	return value
+}
+
+func (p tab) shows(selector, text string) {
+	p.t.Helper()
+	p.await(`$(%[1]q)?.checkVisibility() && $(%[1]q).textContent.includes(%q)`, selector, text)
+}
+
+func (p tab) middleOf(selector string) (x, y float64) {
+	p.t.Helper()
+	p.await(`$(%[1]q) && [$(%[1]q).scrollIntoView({block: 'nearest'})]`, selector)
+	_, err := fmt.Sscan(p.await(`((r) => r.x + r.width / 2 + ' ' + (r.y + r.height / 2))($(%q).getBoundingClientRect())`,
+		selector), &x, &y)
+	p.must(err)
+	return x, y
+}
+
+func dispatch[P, R any](p tab, command cdp.Command[P, R], format string, args ...any) {
+	var event P
+	p.must(json.Unmarshal(fmt.Appendf(nil, format, args...), &event))
+	_, err := chromedp.Call(p.ctx, command, event)
+	p.must(err)
+}
+
+func (p tab) click(selector string) {
+	p.t.Helper()
+	x, y := p.middleOf(selector)
+	for _, kind := range []string{"mousePressed", "mouseReleased"} {
+		dispatch(p, input.DispatchMouseEvent, `{"type":%q,"x":%f,"y":%f,"button":"left","clickCount":1}`, kind, x, y)
+	}
+}
+
+// touch moves fingers through positions, which are distances from the middle of an element, and lifts them.
+func (p tab) touch(selector string, positions ...[]float64) {
+	x, y := p.middleOf(selector)
+	kind := "touchStart"
+	for _, fingers := range positions {
+		var points []string
+		for id, dx := range fingers {
+			points = append(points, fmt.Sprintf(`{"id":%d,"x":%f,"y":%f}`, id+1, x+dx, y))
+		}
+		dispatch(p, input.DispatchTouchEvent, `{"type":%q,"touchPoints":[%s]}`, kind, strings.Join(points, ","))
+		kind = "touchMove"
+	}
+	dispatch(p, input.DispatchTouchEvent, `{"type":"touchEnd","touchPoints":[]}`)
+}
+
+func (p tab) press(selector, keys string) {
+	p.await(`[$(%[1]q).focus(), $(%[1]q).select?.()]`, selector)
+	p.must(chromedp.Do(p.ctx, chromedp.KeyEvent(keys)))
+}
+
+// A report opens on the whole run, and leads to packets, one message and Porcupine's picture. It loads nothing.
+func TestBrowserShowsAReport(t *testing.T) {
+	tier.Nightly(t, "play")
+	page := filepath.Join(t.TempDir(), "run.html")
+	parleysim(t, "report", "--seed=4711", "--html="+page)
+	p := openTab(t, "file://"+page, 1280)
+	p.shows("#verdict", "Passed")
+	p.shows("#picture", "chaos")
+	p.shows("#picture", "convergence")
+	p.await(`$('#picture .leader') && $('#picture .fault') && $('#picture .acknowledged') && !$('.broken')`)
+	p.click("#faults li:nth-child(5) button")
+	p.await(`$('#faults li:nth-child(5).active')`)
+	p.press("#stage", "++++++++++++")
+	p.shows("#detail", "Event ")
+	event := p.await(`$('#picture .event') && $('#detail').textContent`)
+	p.press("#stage", kb.ArrowRight)
+	p.await(`$('#detail').textContent !== %q`, event)
+	p.click("#hops button")
+	p.shows("#detail", "sends it to")
+	p.await(`$('#picture .badge') && $('#picture .arrow')`)
+	p.click("#verdicts button")
+	p.await(`$('iframe')?.contentDocument.querySelector('#canvas svg rect')`)
+	p.await(`performance.getEntriesByType('resource').length === 0`)
+}
+
+// One can give each kind of edit, is told of a refusal, can undo, and saves a plan that repeats the run.
+func TestBrowserPlays(t *testing.T) {
+	tier.Nightly(t, "play")
+	p := openTab(t, startPlay(t), 1280)
+	p.shows("#status", "Ready")
+	p.press("#stage", kb.ArrowRight)
+	p.press("#crash", " ")
+	p.shows("#status", "At 2.100 s, n")
+	p.await(`document.querySelectorAll('#picture rect.leader').length > 1`)
+	p.click("#pause")
+	p.shows("#status", "is down or already paused")
+	p.click("#undo")
+	p.shows("#no-faults", "No fault")
+	for _, c := range [][2]string{{"#pause", "paused"}, {"#cut", "cut off"}, {"#damage", "damaged"}, {"#power", "power"}} {
+		p.click(c[0])
+		p.shows("#faults", c[1])
+	}
+	p.press("#text", "<b>Hi\r")
+	p.shows("#outcome", "<b>Hi")
+	p.shows("#hops", "feed of c1")
+	p.await(`HTMLAnchorElement.prototype.click = function () { window.saved = this.href }`) // in place of a download
+	p.click("#save")
+	saved := p.await(`window.saved && decodeURIComponent(saved.split(',')[1])`)
+	if r := parleysimIn(t.Context(), saved, "run", "--plan=-"); !strings.HasPrefix(r.out, p.await(`$('#card').textContent`)) {
+		t.Errorf("the saved plan gives another run: %+v", r)
+	}
+	p.await(`((files) => {
+		files.items.add(new File(['{"faults":[{"kind":"lying-disk","on":"n2"}]}'], 'plan.json'));
+		$('#file').files = files.files;
+		return $('#file').dispatchEvent(new Event('change'));
+	})(new DataTransfer())`)
+	p.shows("#card", "FAIL durable-ack")
+	p.click("#story li:last-child button")
+	p.await(`$('#picture .badge.broken')`)
+}
+
+// On a phone the page fits, and fingers choose a moment, zoom and move.
+func TestBrowserTakesTouches(t *testing.T) {
+	tier.Nightly(t, "play")
+	p := openTab(t, startPlay(t), 360)
+	p.shows("#status", "Ready")
+	p.await(`document.documentElement.scrollWidth <= 360`)
+	p.touch("#picture .leader", []float64{0})
+	p.await(`$('#at').value > 3`)
+	for _, gesture := range [][][]float64{{{-20, 20}, {-50, 50}, {-90, 90}}, {{100}, {0}, {-100}}} {
+		before := p.await(`$('#picture').textContent`)
+		p.touch("#stage", gesture...)
+		p.await(`$('#picture').textContent !== %q`, before)
+	}
+}
+
+// With a planted bug, each lesson ends in that bug's card.
+func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
+	tier.Nightly(t, "play")
+	for i, c := range []struct{ patch, source, card string }{
+		{"M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "FAIL exactly-once"},
+		{"M55-the-cut-come-back", "core/raft/save.go", "FAIL disk"},
+		{"M24-follower-acknowledges-early", "core/raft/follow.go", "FAIL durable-ack"},
+	} {
+		t.Run(c.patch, func(t *testing.T) {
+			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch, c.source), "play")
+			output, _ := play.StdoutPipe() // Start fails too, if this does
+			if err := play.Start(); err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { play.Wait() })
+			p := openTab(t, printedAddress(t, output), 1280)
+			p.shows("#status", "Ready")
+			lesson := fmt.Sprintf("#lessons button:nth-child(%d)", i+2)
+			p.click(lesson)
+			p.await(`$(%q).ariaPressed === 'true'`, lesson)
+			p.shows("#card", c.card)
+			p.shows("#picture", "broken here")
+			t.Log(p.await(`$('#card').textContent`))
+		})
+	}
+}
+
+// buildPlanted builds parleysim with a patch of one source file. An overlay keeps the checkout as it is.
+func buildPlanted(t *testing.T, patch, source string) string {
+	dir := t.TempDir()
+	changed, program := filepath.Join(dir, "changed.go"), filepath.Join(dir, "parleysim")
+	overlay := file(t, "overlay.json", fmt.Sprintf(`{"Replace":{%q:%q}}`, source, changed))
+	for _, cmd := range []*exec.Cmd{
+		exec.Command(tier.Tool(t, "patch"), "-o", changed, source, "sim/mutants/"+patch+".patch"),
+		exec.Command("go", "build", "-overlay", overlay, "-o", program, "./cmd/parleysim"),
+	} {
+		cmd.Dir = "../.."
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", cmd, err, out)
+		}
+	}
+	return program
+}
+
+// How long the calm world takes from a click to its new picture in the browser. Every other click is Undo.
+func BenchmarkClickInBrowser(b *testing.B) {
+	p := openTab(b, startPlay(b), 1280)
+	p.shows("#status", "Ready")
+	for i := 0; b.Loop(); i++ {
+		p.click([]string{"#power", "#undo"}[i%2])
+		p.shows("#status", []string{"lose power", "Undone"}[i%2])
+	}
+}

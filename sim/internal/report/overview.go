@@ -1,0 +1,195 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/linearizability/crosscheck"
+	"parley/sim/internal/check"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// overview is the part of a picture that shows the whole run. Times are in nanoseconds. page/types.d.ts has these types
+// for the scripts.
+type overview struct {
+	World     string      `json:"world"`
+	Note      string      `json:"note"`
+	Struck    string      `json:"struck"` // the number of faults, as in the summary
+	Verdicts  []verdict   `json:"verdicts"`
+	End       int64       `json:"end"`
+	Chaos     int64       `json:"chaos"`
+	Phases    []pagePhase `json:"phases"`
+	States    []pageState `json:"states"`
+	Cuts      []pageCut   `json:"cuts"`
+	Faults    []pageFault `json:"faults"`
+	Calls     []pageCall  `json:"calls"`
+	Porcupine string      `json:"porcupine"` // its own page; empty: there is none
+}
+
+type interval struct {
+	From  int64 `json:"from"`
+	Until int64 `json:"until"`
+}
+
+type pagePhase struct {
+	interval
+	Name string `json:"name"`
+}
+
+type pageState struct {
+	interval
+	On    string     `json:"on"`
+	State tape.State `json:"state"`
+	Term  uint64     `json:"term"`
+}
+
+type pageCut struct {
+	interval
+	On string `json:"on"`
+	To string `json:"to"`
+}
+
+type pageFault struct {
+	interval
+	On    string `json:"on"` // empty: the cluster
+	Kind  string `json:"kind"`
+	Text  string `json:"text"`
+	Faint bool   `json:"faint"` // it had no effect, or is a scenario
+}
+
+// distinctTimes gives each step a time of its own. Steps of one instant stand a nanosecond apart, so that the page can
+// spread them out.
+func distinctTimes(t *tape.Tape) []int64 {
+	times, last := make([]int64, len(t.Steps)), int64(-1)
+	for i := range t.Steps {
+		last = max(last+1, int64(t.Steps[i].At))
+		times[i] = last
+	}
+	return times
+}
+
+func (d *picturing) overview() {
+	r, p, o := &d.c.Result, d.p, tape.OutlineOf(d.c.Tape)
+	p.World, p.Note, p.Verdicts = fmt.Sprintf("seed %d", r.Plan.Seed), r.Plan.Note, verdicts(r)
+	p.Struck = faultsByFamily(r.Stats.Faults)
+	p.End, p.Chaos = max(int64(r.Stats.Virtual), d.times[len(d.times)-1]), int64(r.Plan.Chaos)
+	for i, phase := range o.Phases {
+		if i > 0 {
+			p.Phases[i-1].Until = int64(phase.At)
+		}
+		p.Phases = append(p.Phases, pagePhase{interval{int64(phase.At), p.End}, phase.Name})
+	}
+	p.Phases = slices.DeleteFunc(p.Phases, func(p pagePhase) bool { return p.Until-p.From < int64(time.Microsecond) })
+	d.states(o.States)
+	d.cuts(o.Links)
+	for _, s := range o.Skipped {
+		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
+			"A message is not sent: " + s.Why + ".", true})
+	}
+	for _, call := range o.Calls {
+		p.Calls = append(p.Calls, d.call(call))
+	}
+}
+
+func (d *picturing) states(changes []tape.StateChange) {
+	p, last := d.p, map[tape.Who]int{}
+	for _, c := range changes {
+		if i, ok := last[c.On]; ok {
+			p.States[i].Until = d.times[c.Step]
+		}
+		last[c.On] = len(p.States)
+		p.States = append(p.States, pageState{interval{d.times[c.Step], p.End + 1}, c.On.String(), c.State, c.Term})
+	}
+}
+
+func (d *picturing) cuts(changes []tape.LinkChange) {
+	p, last := d.p, map[[2]tape.Who]int{}
+	for _, c := range changes {
+		link := [2]tape.Who{c.From, c.To}
+		if !c.Cut {
+			p.Cuts[last[link]].Until = d.times[c.Step]
+			continue
+		}
+		last[link] = len(p.Cuts)
+		p.Cuts = append(p.Cuts, pageCut{interval{d.times[c.Step], p.End + 1}, c.From.String(), c.To.String()})
+	}
+}
+
+func (d *picturing) fault(f *tape.Fact) pageFault {
+	at, kind := d.times[f.Step], plan.FaultKind(f.Text)
+	if d.c.Tape.Steps[f.Step].Name == "epilogue" && f.N == 0 && f.M == 0 {
+		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", Faint: true}
+	}
+	shown := pageFault{interval: interval{at, at + int64(f.M)}, Kind: f.Text}
+	if healed := int64(d.c.Result.Plan.Chaos); at <= healed {
+		shown.Until = min(shown.Until, healed)
+	}
+	if f.To.Kind != 0 {
+		shown.On = f.To.String()
+	}
+	family, text := ExplainFault(kind, shown.On)
+	if why := whyNoEffect(d.c.Tape, f); why != "" {
+		text, shown.Faint = fmt.Sprintf("The fault %s has no effect: %s.", kind, why), true
+	}
+	shown.Text, shown.Faint = describe.OneLine(text), shown.Faint || family == scenarios
+	if shown.Faint {
+		shown.Until = at
+	}
+	return shown
+}
+
+// WhyNotDone says why the fault or the timed send with this id has done nothing, or returns "".
+func WhyNotDone(t *tape.Tape, id uint64, isSend bool) string {
+	if isSend {
+		for _, s := range tape.OutlineOf(t).Skipped {
+			if s.ID == id {
+				return s.Why
+			}
+		}
+		return ""
+	}
+	for i := range t.Facts {
+		if f := &t.Facts[i]; f.Kind == tape.FactFault && f.N == id {
+			return whyNoEffect(t, f)
+		}
+	}
+	return "that server has not joined the cluster yet"
+}
+
+func whyNoEffect(t *tape.Tape, f *tape.Fact) string {
+	lacks := func(kind tape.FactKind) bool {
+		return !slices.ContainsFunc(t.FactsOf(f.Step), func(g tape.Fact) bool { return g.Kind == kind })
+	}
+	switch kind := plan.FaultKind(f.Text); {
+	case slices.Contains(tape.OutlineOf(t).Spared, f.Step) && lacks(tape.FactDied):
+		return "a member's disk is damaged only while a majority of the disks stays intact, because Parley promises no more"
+	case (kind == plan.Crash || kind == plan.ClientCrash) && lacks(tape.FactDied):
+		return f.To.String() + " is not running at that moment"
+	case (kind == plan.Pause || kind == plan.PauseLeader || kind == plan.Suspend) && lacks(tape.FactPaused):
+		return f.To.String() + " is down or already paused at that moment"
+	case kind == plan.PowerCut && lacks(tape.FactDied):
+		return "no server is running at that moment"
+	case kind == plan.Rot && lacks(tape.FactNote) && lacks(tape.FactDied):
+		return "the disk of " + f.To.String() + " holds no such data yet"
+	}
+	return ""
+}
+
+// porcupinePage has Porcupine draw the history, if Porcupine or the judge has looked at it.
+func (c *Case) porcupinePage() (string, error) {
+	r := &c.Result
+	if r.History == nil || r.Stats.Checks.Of(check.Porcupine) == 0 && !failedBy(r, "history") {
+		return "", nil
+	}
+	report := crosscheck.Check(r.History, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})
+	if report.Counts.Checked == 0 {
+		return "", nil
+	}
+	var page strings.Builder
+	err := report.HTML(&page)
+	return c.Tape.WithClientNames(page.String()), err
+}

@@ -1,0 +1,58 @@
+// Elements of HTML and SVG. All that comes from a run goes in as text, never as markup.
+
+/** @param {string} id */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {string} id of an input, a select or a button */
+export const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/** @param {string} name @param {string} className @param {(Node | string)[]} children */
+export function element(name, className, ...children) {
+  const e = document.createElement(name);
+  e.className = className;
+  e.append(...children);
+  return e;
+}
+
+/** @param {string} className @param {() => void} act @param {(Node | string)[]} children */
+export function button(className, act, ...children) {
+  const e = element('button', className, ...children);
+  e.onclick = act;
+  return e;
+}
+
+/** @param {Element} parent @param {string} name @param {Record<string, string | number>} attributes */
+export function shape(parent, name, attributes, text = '') {
+  const e = document.createElementNS('http://www.w3.org/2000/svg', name);
+  for (const [key, value] of Object.entries(attributes)) e.setAttribute(key, String(value));
+  if (name === 'text' || name === 'title') e.textContent = text;
+  else if (text) shape(e, 'title', {}, text);
+  return parent.appendChild(e);
+}
+
+/** @param {string[]} head @param {(string | number)[][]} rows */
+export function table(head, rows) {
+  /** @param {string} cell @param {(string | number)[]} values */
+  const row = (cell, values) => element('tr', '', ...values.map((v) => element(cell, '', String(v))));
+  return element('table', '', row('th', head), ...rows.map((values) => row('td', values)));
+}
+
+/** @param {number} ns */
+export const seconds = (ns, digits = 3) => `${(ns / 1e9).toFixed(digits)} s`;
+
+/** @param {number} ns */
+export const duration = (ns) => (ns >= 1e9 ? seconds(ns, 1) : `${(ns / 1e6).toFixed(ns < 1e7 ? 1 : 0)} ms`);
+
+/** @param {number} n @param {string} noun */
+export const count = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
+
+/** @param {string} text @param {number} most */
+export const shorten = (text, most) => (text.length > most ? text.slice(0, most - 1) + '…' : text);
+
+/** @param {string} text */
+export const capitalize = (text) => text.replace(/^[a-z](?!\d)/, (letter) => letter.toUpperCase());
+
+/** A row of a list of events. @param {number} at @param {string} text @param {() => void} act */
+export function timedRow(at, text, act, className = '') {
+  return element('li', className, button('row', act, element('span', 'time', seconds(at)), element('span', '', text)));
+}

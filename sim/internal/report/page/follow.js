@@ -1,0 +1,76 @@
+// One call, from its first attempt to its delivery: as arrows in the picture, and as a numbered list.
+import { byId, count, duration, field, seconds, shorten, timedRow } from './elements.js';
+import { arrow, badge, bar, label, laneOf } from './lanes.js';
+import { attemptsOf } from './run.js';
+
+/**
+ * The hops that get a number. An arrival is only the tip of an arrow, and hops of one moment share a number.
+ * @param {Call} call
+ */
+export function numberedHops(call) {
+  /** @type {Hop[]} */
+  const hops = [];
+  for (const hop of call.hops.filter((hop) => hop.kind !== 'arrival')) {
+    const before = hops.at(-1)?.at === hop.at ? hops.pop() : undefined;
+    hops.push(before ? { ...hop, text: `${before.text} ${hop.text}` } : hop);
+  }
+  return hops;
+}
+
+/** The moments that need room in the picture. @param {Call} call */
+export const timesOfCall = (call) => [
+  call.from,
+  call.until,
+  ...call.hops.flatMap((hop) => [hop.at, hop.sent ?? hop.at]),
+];
+
+/** @param {Canvas} c @param {Call} call */
+export function drawFollowed(c, call) {
+  bar(c, call, laneOf(c, call.on), 6, 'call message');
+  for (const { peer, sent, lost, kind, text, word, at, on } of call.hops) {
+    const [x, y, other] = [c.scale.x(at), laneOf(c, on), laneOf(c, peer ?? on)];
+    if (sent) arrow(c, [c.scale.x(sent), other, x, y], on[0] === peer?.[0] ? 'append' : 'client', false, text);
+    if (sent && kind === 'answer' && word !== 'acknowledged') {
+      label(c, c.scale.x(sent) - 3 * word.length, other - 10, word, 'soft');
+    }
+    if (lost && kind === 'attempt') arrow(c, [x, y, x + 10, other + 14], '', true, text);
+  }
+  for (const [i, hop] of [...numberedHops(call).entries()].reverse()) {
+    const [x, y] = [c.scale.x(hop.at), laneOf(c, hop.on)];
+    badge(c, x, y, i + 1, hop.lost ? 'lost' : '');
+    const start = Math.min(x - 3 * hop.word.length, c.right - 6 * hop.word.length);
+    if (hop.kind !== 'answer' || hop.word === 'acknowledged') [21, -13].some((dy) => label(c, start, y + dy, hop.word));
+  }
+}
+
+/** The message with most to tell: the slowest that was acknowledged, unless it took dozens of attempts. @param {Run} run */
+export function suggestedMessage(run) {
+  /** @param {Call} call */
+  const score = (call) => (call.outcome === 'acknowledged' && attemptsOf(call) < 30 ? call.until - call.from : 0);
+  const own = run.messages.filter((call) => run.clients.includes(call.on));
+  return (own.length ? own : run.messages).toSorted((a, b) => score(b) - score(a)).at(0);
+}
+
+/** @param {Run} run @param {Call | undefined} chosen @param {(t: number) => void} goTo */
+export function listHops(run, chosen, goTo) {
+  const options = run.calls.flatMap((call, i) => {
+    if (!call.body && call !== chosen) return [];
+    const text = call.body ? `“${shorten(call.body, 24)}”` : shorten(call.text, 30);
+    return new Option(
+      `${text} from ${call.on} at ${seconds(call.from, 2)}, ${count(attemptsOf(call), 'attempt')}`,
+      `${i}`,
+    );
+  });
+  byId('messages').replaceChildren(...options);
+  byId('messages').hidden = field('mode-call').disabled = !chosen;
+  byId('outcome').textContent = 'No message was sent in this run.';
+  byId('hops').replaceChildren();
+  if (!chosen) return;
+  field('messages').value = String(run.calls.indexOf(chosen));
+  const after = chosen.outcome === 'unanswered' ? '' : ` after ${duration(chosen.until - chosen.from)}`;
+  const wish = chosen.text.replace(/ to "u(\d\d?)"$/, ' to u$1, the account of c$1');
+  byId('outcome').textContent = `${chosen.on} wants to ${wish}: ${chosen.outcome}${after}.`;
+  for (const hop of numberedHops(chosen)) {
+    byId('hops').append(timedRow(hop.at, hop.text, () => goTo(hop.at), hop.lost ? 'lost' : ''));
+  }
+}

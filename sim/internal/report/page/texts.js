@@ -1,0 +1,77 @@
+// The words around the picture: the verdicts, a failure's story and card, the faults, and the plan.
+import { button, byId, capitalize, duration, element, table, timedRow } from './elements.js';
+
+/** @param {Run} run @param {(t: number) => void} goTo @param {(t: number) => void} goToEvent */
+export function showTexts(run, goTo, goToEvent) {
+  showHeader(run);
+  byId('verdicts').replaceChildren(...run.verdicts.map((v) => verdictBox(run, v)));
+  const faults = run.faults.map((f) => {
+    const length = f.until - f.from > 1e6 ? `, ${duration(f.until - f.from)}` : '';
+    const row = timedRow(f.from, `${f.text} `, () => goTo(f.from));
+    row.querySelector('span + span')?.append(element('small', '', f.kind + length));
+    return row;
+  });
+  byId('faults').replaceChildren(...faults);
+  byId('no-faults').hidden = faults.length > 0;
+  const story = run.story.map(({ a, x }) => {
+    const { t } = run.steps[a];
+    return timedRow(t, x, () => goToEvent(t), a === run.here ? 'broken' : 'told');
+  });
+  byId('story').replaceChildren(...story);
+  byId('failure').hidden = run.passed;
+  byId('card').textContent = run.card;
+  byId('repro').textContent = run.repro;
+  byId('plan').textContent = run.plan;
+  showSizes(run);
+}
+
+/** @param {Run} run */
+function showHeader(run) {
+  const [title, ...lesson] = run.note.split('\n');
+  const outcomes = ['acknowledged', 'refused', 'unanswered'].flatMap((outcome) => {
+    const n = run.messages.filter((call) => call.outcome === outcome).length;
+    return n ? `${n} ${outcome}` : [];
+  });
+  const totals = `Faults: ${run.struck}. Messages: ${outcomes.join(', ') || 'none'}.`;
+  let [head, ...lines] = lesson.length ? [title, ...lesson] : [run.head, totals, title];
+  if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
+  const verdict = run.passed ? 'Passed' : `Failed: ${run.checker}`;
+  document.title = `${verdict} · ${run.world} · Parley simulator`;
+  byId('verdict').textContent = verdict;
+  byId('verdict').className = run.passed ? 'pill Pass' : 'pill Fail';
+  byId('world').textContent = run.world;
+  byId('head').textContent = head;
+  byId('lead').replaceChildren(...lines.filter(Boolean).map((line) => element('p', '', line)));
+}
+
+/** @param {Run} run @param {Run['verdicts'][0]} verdict */
+function verdictBox(run, { by, word, why }) {
+  const text = element('p', '', `${capitalize(why)}. `);
+  if (by === 'Porcupine' && run.porcupine) text.append(button('text', () => openPorcupine(run), 'See its picture'));
+  return element('div', 'box', element('h2', '', capitalize(by), element('span', `pill ${word}`, word)), text);
+}
+
+/** Porcupine measures its texts as it loads, so the dialog must be open by then. @param {Run} run */
+function openPorcupine(run) {
+  const dialog = /** @type {HTMLDialogElement} */ (byId('porcupine'));
+  const frame = document.createElement('iframe');
+  frame.title = "Porcupine's picture";
+  frame.srcdoc = run.porcupine;
+  dialog.showModal();
+  dialog.append(frame);
+  dialog.onclose = () => frame.remove();
+  byId('close').onclick = () => dialog.close();
+}
+
+/** @param {Run} run */
+function showSizes(run) {
+  const notes = run.others.map((other) => `Another failure was found while shrinking: ${other}`);
+  if (run.still) notes.push('No packet is lost, doubled or late at random.', ...run.seen);
+  const passes = run.passes.map((pass) => [pass.Name, pass.Before, pass.After, pass.Tried]);
+  byId('shrinking').hidden = !run.tried && !run.still;
+  byId('sizes').replaceChildren(
+    table(['size', 'before', 'after'], run.sizes),
+    ...notes.map((note) => element('p', '', note)),
+    passes.length ? table(['step', 'before', 'after', 'runs'], passes) : '',
+  );
+}

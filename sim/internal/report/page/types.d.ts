@@ -1,0 +1,133 @@
+// The data of a picture, as page.go, overview.go and calls.go write it. Times are nanoseconds of virtual time.
+
+interface Interval {
+  from: number;
+  until: number;
+}
+interface ServerState extends Interval {
+  on: string;
+  state: string;
+  term: number;
+}
+interface Fault extends Interval {
+  on: string;
+  kind: string;
+  text: string;
+  faint: boolean;
+}
+interface Hop {
+  kind: string;
+  at: number;
+  on: string;
+  text: string;
+  word: string;
+  peer?: string;
+  sent?: number;
+  lost?: boolean;
+}
+interface Call extends Interval {
+  on: string;
+  text: string;
+  body?: string;
+  outcome: string;
+  hops: Hop[];
+}
+
+/** A run has many steps, packets and saves, so their fields have short names. */
+interface Step {
+  e: number; // the number of its event
+  t: number; // its time
+  w: string; // who takes it
+  k: number; // the step that caused it, or -1
+  c: boolean; // it is a cause of the failure
+  d: boolean; // it has only heartbeats and timers
+  x: string[]; // what happens
+  n?: [server: number, what: number, index: number][]; // changes of logs
+}
+
+/** It goes from step a of f to step b of g. k is its kind, x its text, and z its fate. */
+interface Packet {
+  a: number;
+  b: number;
+  f: string;
+  g: string;
+  k: string;
+  x: string;
+  z: string;
+}
+
+/** Server o writes from step a to step b. x is its text, and z its fate. */
+interface Save {
+  o: string;
+  a: number;
+  b: number;
+  x: string;
+  z: string;
+}
+
+interface Picture {
+  world: string;
+  note: string;
+  struck: string;
+  passed: boolean;
+  checker: string;
+  head: string;
+  want: string;
+  got: string[];
+  verdicts: { by: string; word: string; why: string }[];
+  repro: string;
+  card: string;
+  plan: string;
+  porcupine: string;
+  sizes: [what: string, was: number, now: number][];
+  tried: number;
+  passes: { Name: string; Before: number; After: number; Tried: number }[];
+  others: string[];
+  seen: string[];
+  still: boolean;
+  end: number;
+  chaos: number;
+  lanes: string[];
+  phases: (Interval & { name: string })[];
+  states: ServerState[];
+  cuts: (Interval & { on: string; to: string })[];
+  faults: Fault[];
+  calls: Call[];
+  steps: Step[];
+  packets: Packet[];
+  saves: Save[];
+  story: { a: number; x: string }[];
+  here: number; // the step of the failure
+}
+
+/** A picture with its indexes. */
+interface Run extends Picture {
+  servers: string[];
+  clients: string[];
+  messages: Call[];
+  /** For each server, where its log ends: in memory, on disk, and committed. */
+  logs: Record<string, { t: number; index: number }[][]>;
+}
+
+/** It maps times to pixels and back. */
+interface Scale extends Interval {
+  x(t: number): number;
+  time(x: number): number;
+  ticks: number[];
+}
+
+/** What the functions that draw share. */
+interface Canvas {
+  run: Run;
+  root: Element;
+  scale: Scale;
+  left: number;
+  right: number;
+  height: number;
+  /** The middle of each lane. */
+  lanes: Map<string, number>;
+  /** The boxes of the labels so far. */
+  labels: { x: number; y: number; width: number }[];
+  /** What a click on a shape chooses. */
+  targets: Map<EventTarget | null, { at?: number; call?: Call; range?: Interval }>;
+}

@@ -1,0 +1,297 @@
+// What the picture shows, and how mouse, touch and keyboard change that.
+import { byId, field, seconds } from './elements.js';
+import { drawFollowed, listHops, numberedHops, suggestedMessage, timesOfCall } from './follow.js';
+import { drawAxis, drawCalls, drawCuts, drawFaults, drawMoment, drawNames, drawServers, layOutLanes } from './lanes.js';
+import { describeEvent, showMoment } from './moment.js';
+import { drawPackets, filterSteps } from './packets.js';
+import { covers, placeAt } from './run.js';
+import { clamp, eventScale, linearScale } from './scale.js';
+import { showTexts } from './texts.js';
+
+const MODES = ['timeline', 'call', 'packets'];
+const SHORTEST_RANGE = 1e8; // zooming further shows packets
+const EVENT_WIDTH = 28; // pixels, before zooming
+const HELP = 'Click or tap to choose a moment, a fault or a message. Drag to move. Keys: ← → + − 0';
+
+export class Viewer {
+  mode = 'timeline';
+  /** The chosen moment. */
+  at = 0;
+  /** What the timeline shows. */
+  range = { from: 0, until: 1 };
+  /** The call that is followed. @type {Call | undefined} */
+  call;
+  /** The events that the filter lets through. @type {Step[]} */
+  steps = [];
+  /** The place in steps around which packets are shown. */
+  middle = 0;
+  eventWidth = EVENT_WIDTH;
+  /** @type {Canvas | undefined} */
+  canvas;
+  /** It is called after each drawing. */
+  onDraw = () => {};
+  /** It is called for a click on a lane. @type {(name: string) => void} */
+  onLane = () => {};
+
+  /** @param {Run} run */
+  constructor(run) {
+    this.run = run;
+    listenToControls(this);
+    listenToPointers(this);
+    this.show(run, false);
+  }
+
+  /** @param {Run} run @param {boolean} keepView for a run that differs from the last one by an edit */
+  show(run, keepView) {
+    const [followed, wasWhole] = [this.call, this.range.until - this.range.from >= this.run.end];
+    this.run = run;
+    const same = keepView && run.calls.find((call) => call.from === followed?.from);
+    this.chooseCall(same || suggestedMessage(run));
+    showTexts(
+      run,
+      (t) => this.goTo(t, 'timeline'),
+      (t) => this.goToEvent(t),
+    );
+    field('causes').disabled = run.passed;
+    field('filter').value = run.passed ? 'work' : 'causes';
+    this.steps = filterSteps(run, field('filter').value);
+    if (!keepView || wasWhole) this.setRange(0, run.end);
+    else this.setRange(this.range.from, this.range.until - this.range.from);
+    const telling = run.faults.length === 1 ? run.faults[0].from : Math.round(run.chaos / 3e8) * 1e8;
+    const first = run.passed ? telling : run.steps[run.here].t;
+    this.goTo(keepView ? this.at : first, same ? this.mode : 'timeline');
+  }
+
+  /** @param {Call | undefined} call */
+  chooseCall(call) {
+    this.call = call;
+    listHops(this.run, call, (t) => this.goTo(t, 'call'));
+  }
+
+  /** @param {Call} call */
+  follow(call) {
+    this.chooseCall(call);
+    this.goTo(call.from, 'call');
+  }
+
+  /** @param {number} from @param {number} length */
+  setRange(from, length) {
+    length = clamp(length, 1, this.run.end);
+    from = clamp(from, 0, this.run.end - length);
+    this.range = { from, until: from + length };
+  }
+
+  /** @param {Interval} range */
+  showRange({ from, until }) {
+    this.setRange(from, until - from);
+    this.goTo(clamp(this.at, from, until - 1), 'timeline');
+  }
+
+  /** Chooses a moment, and brings it into view. @param {number} t */
+  goTo(t, mode = this.mode) {
+    const times = mode === 'call' && this.mode !== 'call' && this.call ? timesOfCall(this.call) : [t];
+    if (t < Math.min(...times) || t > Math.max(...times)) t = times[0];
+    this.at = clamp(t, 0, this.run.end);
+    const length = this.range.until - this.range.from;
+    if (!covers(this.range, this.at)) this.setRange(this.at - length / 2, length);
+    const inView = mode === this.mode && this.canvas?.run === this.run && covers(this.canvas.scale, this.at);
+    if (!inView) this.middle = placeAt(this.steps, this.at);
+    this.mode = mode;
+    this.draw();
+    const [stage, x] = [byId('stage'), this.canvas?.scale.x(this.at) ?? 0];
+    stage.scrollLeft = clamp(stage.scrollLeft, x + 40 - stage.clientWidth, x - 80);
+  }
+
+  /** @param {number} t of an event, which the filter may hide */
+  goToEvent(t) {
+    this.at = t;
+    if (this.steps[placeAt(this.steps, t)].t !== t) field('filter').value = 'all';
+    this.applyFilter();
+  }
+
+  applyFilter() {
+    this.steps = filterSteps(this.run, field('filter').value);
+    this.middle = placeAt(this.steps, this.at);
+    this.goTo(this.at, 'packets');
+  }
+
+  /** The moments at which the cursor can stand. The timeline has none: it can stand anywhere there. */
+  stops() {
+    if (this.mode === 'call' && this.call) return numberedHops(this.call).map((hop) => hop.at);
+    return this.mode === 'packets' ? this.steps.map((step) => step.t) : [];
+  }
+
+  /** @param {number} direction 1 or -1 */
+  step(direction) {
+    const gap = 10 ** Math.round(Math.log10((this.range.until - this.range.from) / 100));
+    const stop = direction > 0 ? this.stops().find((t) => t > this.at) : this.stops().findLast((t) => t < this.at);
+    this.goTo(this.mode === 'timeline' ? (Math.round(this.at / gap) + direction) * gap : (stop ?? this.at));
+  }
+
+  /** @param {number} factor above 1 to come closer @param {number} around the time that stays in its place */
+  zoom(factor, around = clamp(this.at, this.range.from, this.range.until)) {
+    const length = (this.range.until - this.range.from) / factor;
+    if (this.mode === 'call') return this.goTo(this.at, factor > 1 ? 'packets' : 'timeline');
+    if (this.mode === 'timeline') {
+      if (factor > 1 && length < SHORTEST_RANGE) return this.goTo(around, 'packets');
+      this.setRange(around - (around - this.range.from) / factor, length);
+    } else if (this.eventWidth * factor < EVENT_WIDTH / 4) {
+      [this.mode, this.eventWidth] = ['timeline', EVENT_WIDTH];
+    } else {
+      this.eventWidth = Math.min(4 * EVENT_WIDTH, this.eventWidth * factor);
+    }
+    this.draw();
+  }
+
+  /** @param {number} pixels */
+  pan(pixels) {
+    const [stage, length] = [byId('stage'), this.range.until - this.range.from];
+    if (this.mode === 'timeline') this.setRange(this.range.from + (length * pixels) / stage.clientWidth, length);
+    else if (this.mode === 'packets') this.middle += pixels / this.eventWidth;
+    else stage.scrollLeft += pixels;
+    this.draw();
+  }
+
+  /** A click or a tap. @param {EventTarget | null} shape @param {number} x @param {number} y */
+  pick(shape, x, y) {
+    if (!this.canvas) return;
+    const { targets, scale, lanes, left } = this.canvas;
+    const { call, range, at } = targets.get(shape) ?? {};
+    for (const [name, middle] of lanes) if (Math.abs(middle - y) < 19) this.onLane(name);
+    if (call) return this.follow(call);
+    if (range) return this.showRange(range);
+    const stops = this.stops().filter((t) => covers(scale, t));
+    const nearest = stops.sort((a, b) => Math.abs(scale.x(a) - x) - Math.abs(scale.x(b) - x)).at(0);
+    if (x >= left) this.goTo(at ?? nearest ?? Math.round(scale.time(x) / 1e6) * 1e6);
+  }
+
+  /** @param {number} width */
+  stepsInView(width) {
+    const half = Math.ceil(width / this.eventWidth / 2);
+    this.middle = clamp(this.middle, half, this.steps.length - half);
+    return this.steps.slice(Math.round(this.middle) - half, Math.round(this.middle) + half);
+  }
+
+  draw() {
+    const { run, mode, call } = this;
+    const [root, room] = [byId('picture'), Math.max(200, byId('stage').clientWidth)];
+    const left = room > 600 ? 76 : 48;
+    const steps = this.stepsInView(room - left);
+    const events = mode === 'call' && call ? timesOfCall(call) : steps.map((step) => step.t);
+    const right = Math.max(room, mode === 'call' ? left + 24 * new Set(events).size : 0) - 8;
+    const scale = mode === 'timeline' ? linearScale(this.range, left, right) : eventScale(events, left, right);
+    const c = {
+      run,
+      root,
+      scale,
+      left,
+      right,
+      ...layOutLanes(run, mode === 'packets'),
+      labels: [],
+      targets: new Map(),
+    };
+    this.canvas = c;
+    root.replaceChildren();
+    root.setAttribute('width', String(right + 8));
+    root.setAttribute('height', String(c.height));
+    drawAxis(c);
+    drawServers(c, mode !== 'timeline');
+    drawCuts(c, mode !== 'timeline');
+    drawFaults(c);
+    drawMoment(c, this.at, 'cursor');
+    if (!run.passed) drawMoment(c, run.steps[run.here].t, 'broken', 'broken here');
+    if (mode === 'packets') drawPackets(c, steps);
+    else if (mode === 'call' && call) drawFollowed(c, call);
+    else drawCalls(c);
+    root.append(...root.querySelectorAll('.label')); // above all lines
+    drawNames(c);
+    this.describe();
+    this.onDraw();
+  }
+
+  /** Brings the texts and controls in line with the picture. */
+  describe() {
+    const { run, mode, at } = this;
+    document.body.dataset.mode = mode;
+    for (const name of MODES) byId(`mode-${name}`).setAttribute('aria-pressed', String(name === mode));
+    const values = { valuemax: run.end / 1e9, valuenow: at / 1e9, valuetext: seconds(at) };
+    for (const [name, value] of Object.entries(values)) byId('stage').setAttribute(`aria-${name}`, String(value));
+    showMoment(run, at);
+    const hops = mode === 'call' && this.call ? numberedHops(this.call).filter((hop) => hop.at === at) : [];
+    const text = [...hops, ...run.faults.filter((f) => f.from === at)].map((item) => item.text).join(' ');
+    const parts = mode === 'packets' ? describeEvent(run, at, (t) => this.goToEvent(t)) : [text || HELP];
+    byId('detail').replaceChildren(...parts);
+  }
+}
+
+/** @param {Viewer} v */
+function listenToControls(v) {
+  for (const mode of MODES) byId(`mode-${mode}`).onclick = () => v.goTo(v.at, mode);
+  byId('earlier').onclick = () => v.step(-1);
+  byId('later').onclick = () => v.step(1);
+  byId('zoom-in').onclick = () => v.zoom(2);
+  byId('zoom-out').onclick = () => v.zoom(1 / 2);
+  byId('whole').onclick = () => v.showRange({ from: 0, until: v.run.end });
+  byId('filter').onchange = () => v.applyFilter();
+  byId('messages').onchange = () => v.follow(v.run.calls[Number(field('messages').value)]);
+  for (const list of ['hops', 'faults', 'story']) {
+    byId(list).onclick = (e) => {
+      if (e.detail > 0) byId('stage').scrollIntoView({ block: 'nearest' }); // a keyboard's focus must stay in view
+    };
+  }
+  /** @type {Record<string, string>} */
+  const keys = {
+    ArrowLeft: 'earlier',
+    ArrowRight: 'later',
+    '+': 'zoom-in',
+    '=': 'zoom-in',
+    '-': 'zoom-out',
+    0: 'whole',
+  };
+  addEventListener('keydown', (e) => {
+    const isTyping = e.target instanceof Element && e.target.closest('input, select, pre, dialog');
+    if (!keys[e.key] || isTyping || e.ctrlKey || e.metaKey || e.altKey) return;
+    e.preventDefault();
+    byId(keys[e.key]).click();
+  });
+  addEventListener('resize', () => v.draw());
+}
+
+/** One pointer picks or drags, and two pinch. @param {Viewer} v */
+function listenToPointers(v) {
+  const stage = byId('stage');
+  const origin = () => byId('picture').getBoundingClientRect();
+  /** @param {number} clientX */
+  const timeAt = (clientX) => v.canvas?.scale.time(clientX - origin().x);
+  /** Where each pointer was last. @type {Map<number, number>} */
+  const pointers = new Map();
+  /** What was pressed, until the press turns into a drag. @type {EventTarget | null} */
+  let pressed = null;
+  stage.onpointerdown = (e) => {
+    if (e.button !== 0 || e.target === stage) return; // the second is its scroll bar
+    pressed = pointers.size ? null : e.target;
+    pointers.set(e.pointerId, e.clientX);
+    stage.setPointerCapture(e.pointerId);
+  };
+  stage.onpointermove = (e) => {
+    const was = pointers.get(e.pointerId);
+    if (was === undefined || (pressed && Math.abs(e.clientX - was) < 6)) return;
+    pressed = null;
+    pointers.set(e.pointerId, e.clientX);
+    const other = [...pointers].find(([id]) => id !== e.pointerId)?.[1];
+    if (other === undefined) v.pan(was - e.clientX);
+    else v.zoom(Math.max(20, Math.abs(e.clientX - other)) / Math.max(20, Math.abs(was - other)), timeAt(other));
+  };
+  stage.onpointerup = stage.onpointercancel = (e) => {
+    pointers.delete(e.pointerId);
+    if (pressed && e.type === 'pointerup') v.pick(pressed, e.clientX - origin().x, e.clientY - origin().y);
+    pressed = null;
+  };
+  stage.onscroll = () => stage.style.setProperty('--scrolled', `${stage.scrollLeft}px`);
+  stage.onwheel = (e) => {
+    if (!e.ctrlKey && Math.abs(e.deltaX) <= Math.abs(e.deltaY)) return; // the page scrolls
+    e.preventDefault();
+    if (e.ctrlKey) v.zoom(2 ** clamp(-e.deltaY / 100, -1, 1), timeAt(e.clientX));
+    else v.pan(e.deltaX);
+  };
+}

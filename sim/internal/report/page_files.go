@@ -1,0 +1,48 @@
+package report
+
+import (
+	"embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+)
+
+//go:embed page/*.js page/*.css page/*.html
+var pageFiles embed.FS
+
+// sharedModules are the scripts of both pages. Each imports only those before it.
+const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js texts.js viewer.js"
+
+// WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask their server for pictures.
+func WritePlayground(w io.Writer, setup any) error {
+	return writePage(w, setup, "play.js", pageFile("play.html"), "'self'")
+}
+
+// writePage joins all parts into one file. connect is where its scripts may send requests.
+func writePage(w io.Writer, data any, mainModule, controls, connect string) error {
+	text, err := json.Marshal(data)
+	if err != nil {
+		return fmt.Errorf("write a report: %w", err)
+	}
+	var script strings.Builder
+	for name := range strings.FieldsSeq(sharedModules + " " + mainModule) {
+		for line := range strings.Lines(pageFile(name)) {
+			if !strings.HasPrefix(line, "import ") { // the modules become one, so each import must fit a line
+				script.WriteString(line)
+			}
+		}
+	}
+	parts := strings.NewReplacer("/*STYLE*/", pageFile("page.css"), "/*DATA*/", string(text), "/*SCRIPT*/", script.String(),
+		"<!--CONTROLS-->", controls, "/*CONNECT*/", connect)
+	_, err = parts.WriteString(w, pageFile("page.html"))
+	return err
+}
+
+func pageFile(name string) string {
+	text, err := pageFiles.ReadFile("page/" + name)
+	if err != nil {
+		panic(fmt.Sprintf("report: %v", err))
+	}
+	return string(text)
+}

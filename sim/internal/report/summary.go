@@ -1,0 +1,141 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	lin "parley/linearizability"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/result"
+	"parley/sim/plan"
+)
+
+// Summary tells a run that has passed, in about ten short lines. The last one has picture: how to see the run.
+func Summary(r *result.Result, picture string) string {
+	var b strings.Builder
+	line := func(label, text string) { fmt.Fprintf(&b, "%-10s %s\n", label, describe.OneLine(text)) }
+	s := &r.Stats
+	line("world", whoRan(r))
+	line("faults", faultsByFamily(s.Faults))
+	for _, f := range mainFaults(r) {
+		_, text := ExplainFault(f.Kind, string(f.On))
+		line("  "+tenths(time.Duration(f.At)), text)
+	}
+	line("servers", fmt.Sprintf("elected a leader %s, and committed %d log entries",
+		describe.Count(s.Marks[coverage.ElectionWon], "time"), s.Committed))
+	line("clients", fmt.Sprintf("got %s, and retried on another server %s",
+		describe.Count(int(s.Acknowledged), "answer"), describe.Count(s.Marks[coverage.RetriedElsewhere], "time")))
+	for _, v := range verdicts(r) {
+		line(v.By, v.Word+": "+v.Why)
+	}
+	line("picture", picture)
+	return b.String()
+}
+
+func tenths(d time.Duration) string {
+	n := d.Round(time.Second/10) / (time.Second / 10)
+	return fmt.Sprintf("%d.%d s", n/10, n%10)
+}
+
+func whoRan(r *result.Result) string {
+	servers := describe.Count(r.Plan.Voters, "server")
+	if r.Plan.Spares > 0 {
+		servers += ", " + describe.Count(r.Plan.Spares, "spare")
+	}
+	return fmt.Sprintf("%s and %s ran for %s of virtual time", servers, describe.Count(r.Plan.Clients, "client"),
+		tenths(r.Stats.Virtual))
+}
+
+func faultsByFamily(counts result.FaultCounts) string {
+	byFamily := map[string]int{}
+	for kind, n := range counts { //arch:allow map order: a sum does not depend on it
+		family, _ := ExplainFault(kind, "")
+		byFamily[family] += n
+	}
+	var parts []string
+	all := 0
+	for _, f := range slices.Concat(faultFamilies, []faultFamily{{name: ""}}) {
+		if n := byFamily[f.name]; n > 0 && f.name != scenarios {
+			parts, all = append(parts, fmt.Sprintf("%s %d", cmp.Or(f.name, "your own"), n)), all+n
+		}
+	}
+	if all == 0 {
+		return "none"
+	}
+	return fmt.Sprintf("%d (%s)", all, strings.Join(parts, ", "))
+}
+
+// mainFaults returns up to three faults of the kinds that disturb a cluster most, in the order of time.
+func mainFaults(r *result.Result) (main []plan.Fault) {
+	for _, kind := range []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate, plan.ReplaceServer, plan.BadStart,
+		plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
+		plan.CutLink, plan.Pause, plan.ClientCrash} {
+		i := slices.IndexFunc(r.Pinned.Faults, func(f plan.Fault) bool { return f.Kind == kind })
+		if i >= 0 && len(main) < 3 {
+			main = append(main, r.Pinned.Faults[i])
+		}
+	}
+	slices.SortStableFunc(main, func(a, b plan.Fault) int { return cmp.Compare(a.At, b.At) })
+	return main
+}
+
+// verdict is what the checkers, the judge or Porcupine have decided.
+type verdict struct {
+	By   string `json:"by"`
+	Word string `json:"word"` // Pass, Fail, Unknown or Skipped
+	Why  string `json:"why"`
+}
+
+func verdicts(r *result.Result) []verdict {
+	all := []verdict{{By: "checkers"}, {By: "judge"}, {By: "Porcupine"}}
+	for i, decide := range []func(*result.Result) (string, string){checkersVerdict, judgeVerdict, porcupineVerdict} {
+		all[i].Word, all[i].Why = decide(r)
+	}
+	return all
+}
+
+func failedBy(r *result.Result, checker string) bool {
+	return r.Failure != nil && r.Failure.Checker == checker
+}
+
+func checkersVerdict(r *result.Result) (word, why string) {
+	if r.Failure != nil && !failedBy(r, "history") && !failedBy(r, check.Porcupine) {
+		return "Fail", "a rule of " + r.Failure.Checker + " is broken"
+	}
+	return "Pass", "no rule was broken in " + describe.Count(int(r.Stats.Events), "event")
+}
+
+const notAsked = "it was not asked about this run"
+
+func judgeVerdict(r *result.Result) (word, why string) {
+	s := &r.Report.Stats
+	switch {
+	case failedBy(r, "history"), r.Report.Verdict > lin.Unknown:
+		return "Fail", "it does not accept what the clients saw"
+	case s.Events == 0:
+		return "Skipped", notAsked
+	case r.Report.Verdict == lin.Unknown:
+		return "Unknown", "nothing is wrong, but it saw too little: " + r.Report.Findings[0].Text
+	}
+	return "Pass", "one order explains all " + describe.Count(s.Operations, "call") + " and their answers"
+}
+
+func porcupineVerdict(r *result.Result) (word, why string) {
+	switch c := r.Stats.Porcupine; {
+	case failedBy(r, check.Porcupine):
+		return "Fail", "no order explains the answers"
+	case r.Stats.Checks.Of(check.Porcupine) == 0:
+		return "Skipped", notAsked
+	case c.Unknown > 0:
+		return "Unknown", fmt.Sprintf("%d operations are linearizable, and it gave up on %d", c.Checked, c.Unknown)
+	case c.Checked == 0:
+		return "Unknown", "no call that its model knows was answered"
+	default:
+		return "Pass", "it found " + describe.Count(c.Checked, "operation") + " linearizable"
+	}
+}

@@ -1,0 +1,106 @@
+package tape
+
+import "time"
+
+// Outline is the part of a tape that spans steps: what state servers and links were in, and what became of each call.
+// The picture of a run is drawn from it. All lists are in the order of time.
+type Outline struct {
+	Phases  []Phase
+	States  []StateChange
+	Links   []LinkChange
+	Calls   []*Call
+	Spared  []int // the steps in which damage was left out, because the cluster could not have survived it
+	Skipped []SkippedSend
+}
+
+// OutlineOf returns the outline of a tape. It is no field, because package sim exports the fields of Tape.
+func OutlineOf(t *Tape) *Outline { return &t.outline }
+
+// Phase is the beginning of a phase of a run.
+type Phase struct {
+	At   time.Duration
+	Name string
+}
+
+// State is what a server does, as the picture names it.
+type State string
+
+// The states of a server.
+const (
+	Down      State = "down"
+	Stopped   State = "stopped" // for good: it was removed, or its disk is beyond repair
+	Paused    State = "paused"
+	Repairing State = "repairing"
+	Follower  State = "follower"
+	Candidate State = "candidate"
+	Leader    State = "leader"
+)
+
+// StateChange says that a server is in another state or term after a step.
+type StateChange struct {
+	Step  int
+	On    Who
+	State State
+	Term  uint64
+}
+
+// LinkChange says that a step has cut or restored one direction of a link.
+type LinkChange struct {
+	Step     int
+	From, To Who
+	Cut      bool
+}
+
+// Call is one command or read of a client, with all its attempts.
+type Call struct {
+	By      Who
+	Text    string
+	Body    string // of a message
+	Outcome Outcome
+	Began   int // a step
+	Ended   int // the step of its outcome, or else of its last attempt
+	Hops    []Hop
+}
+
+// Outcome is what a client has learned about its call.
+type Outcome string
+
+// The outcomes of a call.
+const (
+	Unanswered   Outcome = "unanswered"
+	Acknowledged Outcome = "acknowledged"
+	Refused      Outcome = "refused"
+)
+
+// Hop is one thing that happened to a call.
+type Hop struct {
+	Kind   HopKind
+	Step   int
+	On     Who
+	Peer   Who    // the other end of an attempt, an answer or a delivery
+	Sent   int    // the step in which Peer sent what has arrived; 0: nothing has arrived
+	Entry  uint64 // of the log
+	Code   string // of an answer
+	Replay bool   // the answer came from the table of sessions
+}
+
+// HopKind says what a Hop tells.
+type HopKind string
+
+// What happens to a call, in the usual order.
+const (
+	HopAttempt  HopKind = "attempt"
+	HopArrival  HopKind = "arrival"
+	HopSave     HopKind = "save" // has begun
+	HopCommit   HopKind = "commit"
+	HopAnswer   HopKind = "answer"
+	HopDelivery HopKind = "delivery"
+)
+
+// SkippedSend is a timed send that its client could not give.
+type SkippedSend struct {
+	Step int
+	ID   uint64
+	By   Who
+	Why  string
+}

@@ -1,0 +1,236 @@
+package world
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// outliner writes the outline of a world's tape. A world without a tape has none. It only reads the world.
+type outliner struct {
+	*tape.Outline
+	w *World
+
+	states    [plan.MaxMachines + 1]tape.StateChange // the last of each server
+	cut       [plan.MaxMachines + 1][plan.MaxMachines + 1]bool
+	committed int // so many entries of the log were looked at
+
+	byPending map[*pending]*tape.Call
+	byNumber  map[commandKey]*tape.Call
+	byEntry   map[uint64]*tape.Call // committed ones
+	attempts  map[attemptKey]attemptOfCall
+}
+
+type commandKey struct {
+	device session.DeviceID
+	dseq   uint64 // 0: a read
+}
+
+type attemptKey struct {
+	commandKey
+	id uint64
+}
+
+type attemptOfCall struct {
+	call *tape.Call
+	sent int // a step
+}
+
+func newOutliner(w *World) *outliner {
+	if w.tape.Tape == nil {
+		return nil
+	}
+	return &outliner{Outline: tape.OutlineOf(w.tape.Tape), w: w, byPending: map[*pending]*tape.Call{},
+		byNumber: map[commandKey]*tape.Call{}, byEntry: map[uint64]*tape.Call{}, attempts: map[attemptKey]attemptOfCall{}}
+}
+
+// phase notes that a phase begins now.
+func (o *outliner) phase(name string) {
+	if o != nil && o.w.failure == nil {
+		o.Phases = append(o.Phases, tape.Phase{At: o.w.now, Name: name})
+	}
+}
+
+// endStep notes what the present step has changed. It compares states, so a new kind of fault needs no code here.
+func (o *outliner) endStep() {
+	if o == nil {
+		return
+	}
+	step := o.w.tape.Here()
+	for _, s := range o.w.Servers {
+		now := tape.StateChange{Step: step, On: tape.Node(s.ID), State: s.outlineState(), Term: uint64(s.Status.Raft.Role.Term)}
+		was := &o.states[s.ID]
+		if hasStarted := s.Up || was.State != ""; hasStarted && (now.State != was.State || now.Term != was.Term) {
+			*was, o.States = now, append(o.States, now)
+		}
+	}
+	o.w.everyLink(func(l *link) {
+		if cut := !o.w.open(l.from, l.to); cut != o.cut[l.from][l.to] {
+			o.cut[l.from][l.to] = cut
+			o.Links = append(o.Links, tape.LinkChange{Step: step, From: tape.Node(l.from), To: tape.Node(l.to), Cut: cut})
+		}
+	})
+	o.noteCommits()
+}
+
+func (s *Server) outlineState() tape.State {
+	switch role := s.Status.Raft.Role.Kind; {
+	case !s.Up && s.Halted != "":
+		return tape.Stopped
+	case !s.Up:
+		return tape.Down
+	case s.Paused:
+		return tape.Paused
+	case role == raft.Leader:
+		return tape.Leader
+	case s.Status.Quarantine != "" || s.Status.Mending != "":
+		return tape.Repairing
+	case role == raft.Follower:
+		return tape.Follower
+	}
+	return tape.Candidate
+}
+
+func (o *outliner) noteCommits() {
+	log := o.w.Checks.Log
+	for i := o.committed; i < len(log); i++ {
+		call, entry := o.callIn(&log[i]), uint64(log[i].Index)
+		o.byEntry[entry] = call
+		o.add(call, tape.Hop{Kind: tape.HopCommit, On: o.w.tape.WhoOf(o.w.tape.Here()), Entry: entry})
+	}
+	o.committed = len(log) // after a restore, that is less than before
+}
+
+// callIn returns the call whose command an entry holds, or nil.
+func (o *outliner) callIn(e *raft.Entry) *tape.Call {
+	if e.Kind != raft.Command {
+		return nil
+	}
+	req, err := replica.DecodeRequest(e.Data)
+	if _, void := req.Command.(chat.Void); void || err != nil {
+		return nil
+	}
+	return o.byNumber[commandKey{req.Device, req.DSeq}]
+}
+
+func (o *outliner) add(call *tape.Call, h tape.Hop) {
+	if call != nil {
+		h.Step = o.w.tape.Here()
+		call.Hops = append(call.Hops, h)
+	}
+}
+
+// sentBy returns the step of a peer that has caused the present one, or 0 if the cause was somebody else's.
+func (o *outliner) sentBy(peer tape.Who) int {
+	t := o.w.tape
+	if cause := t.Steps[t.Here()].Cause; cause >= 0 && t.WhoOf(cause) == peer {
+		return cause
+	}
+	return 0
+}
+
+// clientStepped follows calls through one step of a client's machine.
+func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
+	switch in := in.(type) {
+	case session.Submit:
+		o.beginCall(c, c.open[in.ID], describe.Encoded(in.Command))
+	case session.Ask:
+		o.beginCall(c, c.open[in.ID], describe.Query(c.queries[in.ID]))
+	case session.Answered:
+		r, from := in.Reply, tape.Node(raft.ID(in.Server+1))
+		o.add(o.attempts[attemptKey{commandKey{c.dev.id, r.DSeq}, r.ID}].call, tape.Hop{Kind: tape.HopAnswer,
+			On: tape.Client(c.Number), Peer: from, Sent: o.sentBy(from), Code: r.Code, Replay: r.Replayed})
+	}
+	for i := range c.out.Sends {
+		o.attempt(c, &c.out.Sends[i])
+	}
+	for _, done := range c.out.Done {
+		if call := o.callOf(c, done.ID, done.DSeq, done.Command); call != nil {
+			call.Ended, call.Outcome = o.w.tape.Here(), outcomeOf(&done.Reply)
+		}
+	}
+}
+
+func outcomeOf(r *session.Reply) tape.Outcome {
+	switch {
+	case r.Code == "":
+		return tape.Acknowledged
+	case r.Class == session.Unknown, r.Code == string(session.SeqReused): // the second answers a Void, not the call
+		return tape.Unanswered
+	}
+	return tape.Refused
+}
+
+func (o *outliner) beginCall(c *Client, e *pending, text string) {
+	if e == nil {
+		return
+	}
+	step := o.w.tape.Here()
+	call := &tape.Call{By: tape.Client(c.Number), Text: text, Outcome: tape.Unanswered, Began: step, Ended: step}
+	if send, ok := e.cmd.(chat.Send); ok {
+		call.Body = send.Body
+	}
+	o.byPending[e], o.Calls = call, append(o.Calls, call)
+}
+
+// callOf finds a call by the id of its request. A client that has crashed since knows only the command and its number.
+func (o *outliner) callOf(c *Client, id, dseq uint64, command []byte) *tape.Call {
+	if e := c.open[id]; o.byPending[e] != nil || e != nil && e.burns {
+		return o.byPending[e]
+	}
+	return o.byPending[c.errand(dseq, command)]
+}
+
+func (o *outliner) attempt(c *Client, s *session.ClientSend) {
+	call, key := o.callOf(c, s.For, s.DSeq, s.Command), commandKey{c.dev.id, s.DSeq}
+	if string(s.Command) == string(chat.EncodeCommand(chat.Void{})) {
+		call = nil // it cancels the call
+	}
+	o.attempts[attemptKey{key, s.ID}] = attemptOfCall{call, o.w.tape.Here()}
+	if call == nil {
+		return
+	}
+	o.byNumber[key], call.Ended = call, o.w.tape.Here()
+	o.add(call, tape.Hop{Kind: tape.HopAttempt, On: call.By, Peer: tape.Node(raft.ID(s.Server + 1))})
+}
+
+// serverStepped notes the attempts and the entries that a server has taken.
+func (o *outliner) serverStepped(s *Server, in replica.Input) {
+	if peer, ok := in.(replica.Peer); ok && peer.Message.Raft != nil {
+		o.entriesArrived(tape.Node(s.ID), tape.Node(peer.Message.From), peer.Message.Raft.Entries)
+	}
+	calls, _ := in.(replica.Calls)
+	for _, c := range calls.List {
+		if a := o.attempts[attemptKey{commandKey{c.Device, c.DSeq}, c.ID}]; a.call != nil {
+			o.add(a.call, tape.Hop{Kind: tape.HopArrival, On: tape.Node(s.ID), Peer: a.call.By, Sent: a.sent})
+		}
+	}
+}
+
+// entriesArrived notes only the first arrival of each entry at a server.
+func (o *outliner) entriesArrived(on, from tape.Who, entries []raft.Entry) {
+	for i := range entries {
+		call, entry := o.callIn(&entries[i]), uint64(entries[i].Index)
+		if call != nil && !slices.ContainsFunc(call.Hops, func(h tape.Hop) bool { return h.On == on && h.Entry == entry }) {
+			o.add(call, tape.Hop{Kind: tape.HopArrival, On: on, Peer: from, Sent: o.sentBy(from), Entry: entry})
+		}
+	}
+}
+
+func (o *outliner) saveBegun(s *Server, save *replica.Save) {
+	for _, e := range save.Append {
+		o.add(o.callIn(&e), tape.Hop{Kind: tape.HopSave, On: tape.Node(s.ID), Entry: uint64(e.Index)})
+	}
+}
+
+func (o *outliner) delivered(c *Client, from *Server, p *replica.Push) {
+	if peer := tape.Node(from.ID); p.Message != nil {
+		o.add(o.byEntry[p.Event.Index], tape.Hop{Kind: tape.HopDelivery, On: tape.Client(c.Number), Peer: peer, Sent: o.sentBy(peer)})
+	}
+}

@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/sim/internal/report"
+)
+
+// lessonFiles has the calm world and the lessons. The first line of a plan's note is its title.
+//
+//go:embed lessons/*.json
+var lessonFiles embed.FS
+
+const lessonNames = "calm leader-dies minority-cut-off power-cut"
+
+// The largest world that the playground takes. It runs again for each click, and a browser gets all its events.
+const (
+	maxPlayTime   = Span(2 * time.Minute)
+	maxPlayItems  = 5000
+	maxPlayEvents = 400_000
+)
+
+// WritePlayground writes the page of parleysim play. It begins with start, or with a calm world if start is nil.
+// The page posts its requests to the path "run", where Play must answer them.
+func WritePlayground(w io.Writer, start *Plan) error {
+	var plans []string
+	if start != nil {
+		if err := checkPlayable(start); err != nil {
+			return err
+		}
+		plans = append(plans, string(start.Encode()))
+	}
+	for name := range strings.FieldsSeq(lessonNames) {
+		text, err := lessonFiles.ReadFile("lessons/" + name + ".json")
+		if err != nil {
+			return err
+		}
+		plans = append(plans, string(text))
+	}
+	return report.WritePlayground(w, plans)
+}
+
+// playRequest asks for the picture of a plan, after an edit if there is one.
+type playRequest struct {
+	Plan string `json:"plan"` // a text, because JavaScript would round its numbers
+	Edit *edit  `json:"edit"`
+}
+
+// Play answers one request of the page that WritePlayground writes: it edits a plan, and runs it with all checkers.
+// An error tells the page's user why that cannot be done. The formats of request and answer are private to the page.
+func Play(request []byte) ([]byte, error) {
+	p, e, err := readPlayRequest(request)
+	if err != nil {
+		return nil, err
+	}
+	c := Case{Tape: &Tape{}, Repro: `go test ./sim -v -plan="$PWD/plan.json"`}
+	c.Result = Options{Tape: c.Tape, Events: maxPlayEvents}.newWorld(p).Try()
+	if c.Result.Stats.Events > maxPlayEvents {
+		return nil, tooLargeToPlay("it takes more than %d events", maxPlayEvents)
+	}
+	if e != nil {
+		if why := e.whyNotDone(&c); why != "" {
+			return nil, errors.New(why)
+		}
+	}
+	return report.Picture(&c)
+}
+
+// readPlayRequest returns the plan with its edit applied.
+func readPlayRequest(request []byte) (Plan, *edit, error) {
+	var r playRequest
+	if err := json.Unmarshal(request, &r); err != nil {
+		return Plan{}, nil, fmt.Errorf("read the request: %w", err)
+	}
+	p, err := ReadPlan(strings.NewReader(r.Plan))
+	if err == nil && r.Edit != nil {
+		p, err = r.Edit.apply(p)
+	}
+	if err == nil {
+		err = checkPlayable(&p)
+	}
+	return p, r.Edit, err
+}
+
+func checkPlayable(p *Plan) error {
+	length := p.Chaos
+	for _, l := range p.Phases() {
+		length += l.For
+	}
+	switch {
+	case length > maxPlayTime:
+		return tooLargeToPlay("it lasts %v, and the limit is %v", length, maxPlayTime)
+	case p.Items() > maxPlayItems:
+		return tooLargeToPlay("it has %d faults and operations, and the limit is %d", p.Items(), maxPlayItems)
+	case slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.For > maxPlayTime }):
+		return tooLargeToPlay("a fault lasts longer than %v", maxPlayTime)
+	case slices.ContainsFunc(p.Faults, restartsTooOften):
+		return tooLargeToPlay("a fault restarts a server more than %d times", maxPlayItems)
+	}
+	return nil
+}
+
+// restartsTooOften is for the faults that queue all their restarts at once, where the limit on events comes too late.
+func restartsTooOften(f Fault) bool {
+	return (f.Kind == OldImage || f.Kind == LostSuffix) && f.Arg > maxPlayItems
+}
+
+func tooLargeToPlay(format string, args ...any) error {
+	return fmt.Errorf("this plan is too large to play: %s. parleysim run and parleysim report take larger ones",
+		fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,252 @@
+package sim
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/internal/tier"
+	"parley/sim/internal/report"
+	"parley/sim/plan"
+)
+
+// played is the part of a picture that these tests read.
+type played struct {
+	Passed     bool
+	Plan, Card string
+	States     []struct{ On, State string }
+	Cuts       []struct{ On, To string }
+	Calls      []struct {
+		Body, Outcome string
+		Hops          []struct{ Text string }
+	}
+}
+
+func lesson(name string) string {
+	text, _ := lessonFiles.ReadFile("lessons/" + name + ".json") // an empty plan is refused
+	return string(text)
+}
+
+func requestOf(plan, edit string) []byte {
+	text, _ := json.Marshal(plan)
+	return fmt.Appendf(nil, `{"plan":%s,"edit":%s}`, text, edit)
+}
+
+// click makes the edits one after the other, as the page does.
+func click(plan string, edits ...string) (p played, err error) {
+	for _, e := range edits {
+		answer, err := Play(requestOf(plan, e))
+		if err != nil {
+			return p, err
+		}
+		p = played{}
+		if err := json.Unmarshal(answer, &p); err != nil {
+			return p, err
+		}
+		plan = p.Plan
+	}
+	return p, nil
+}
+
+// wayOf tells all that happened to the messages that begin with this text.
+func (p *played) wayOf(body string) (way string) {
+	for _, c := range p.Calls {
+		if strings.HasPrefix(c.Body, body) {
+			way += fmt.Sprintln(c.Hops, c.Outcome)
+		}
+	}
+	return way
+}
+
+// Each lesson passes, and shows what its note says.
+func TestLessonsShowWhatTheySay(t *testing.T) {
+	for _, c := range []struct {
+		name, body, shows string
+		writes            int // to logs
+	}{
+		{"calm", "Lunch?", "acknowledgement", 3},
+		{"leader-dies", "Lunch?", "recognizes the retry", 3},
+		{"minority-cut-off", "Lunch?", "sends it again", 4},
+		{"power-cut", "Yes, at noon", "does not arrive", 3},
+	} {
+		p, err := click(lesson(c.name), "null")
+		way := p.wayOf(c.body)
+		once := strings.Count(way, "feed of c0") == 1 && strings.Count(way, "feed of c1") == 1
+		if err != nil || !p.Passed || !once || !strings.Contains(way, c.shows) || !strings.Contains(way, "] acknowledged") ||
+			strings.Count(way, "to its log") < c.writes {
+			t.Errorf("%s: %v\n%s\n%s", c.name, err, p.Card, way)
+		}
+	}
+}
+
+// Each click does what it says, to whom it says.
+func TestClicksTakeEffect(t *testing.T) {
+	for edit, want := range map[string]string{
+		`{"do":"crash","at":"2s","for":"1s","on":"n2"}`:                 "{n2 down}",
+		`{"do":"pause","at":"2s","for":"1s","on":"n3"}`:                 "{n3 paused}",
+		`{"do":"rot","at":"2s","on":"n2"}`:                              "{n2 repairing}",
+		`{"do":"power-cut","at":"2s","for":"1s"}`:                       "{n1 down} {n2 down} {n3 down}",
+		`{"do":"cut-link","at":"2s","for":"1s","on":"n3","to":"n2"}`:    "[{n2 n3} {n3 n2}]",
+		`{"do":"cut-link","at":"2s","for":"1s","on":"n1","to":"n2"}`:    "[{n1 n2} {n2 n1}]",
+		`{"do":"isolate","at":"2s","for":"1s","on":"n1"}`:               "[{n1 n2} {n1 n3} {n2 n1} {n3 n1}]",
+		`{"do":"send","at":"5.999s","on":"c1","to":"c0","text":"Hi"}`:   "feed of c0",
+		`{"do":"send","at":"1.5s","on":"c0","to":"c1","text":"Lunch?"}`: "2 lunches",
+	} {
+		p, err := click(lesson("calm"), edit)
+		got := fmt.Sprint(p.States, p.Cuts, p.wayOf("Hi"), strings.Count(p.wayOf("Lunch?"), "feed of c1"), " lunches")
+		if err != nil || !p.Passed || !strings.Contains(got, want) {
+			t.Errorf("%s: %v, want %s in %s\n%s", edit, err, want, got, p.Card)
+		}
+	}
+}
+
+// A click that cannot be carried out, and a plan that is wrong or too large, are refused with the reason.
+func TestPlayExplainsRefusals(t *testing.T) {
+	calm, crash := lesson("calm"), `{"do":"crash","at":"2s","for":"1s","on":"n1"} `
+	for _, c := range []struct{ plan, edits, want string }{
+		{calm, crash + crash, "n1 is not running"},
+		{calm, crash + `{"do":"pause","at":"2.5s","for":"1s","on":"n1"}`, "n1 is down"},
+		{calm, `{"do":"rot","at":"2s","on":"n1"} {"do":"rot","at":"2s","on":"n2"}`, "majority of the disks"},
+		{calm, `{"do":"power-cut","at":"0s","for":"1s"}`, "no server is running"},
+		{calm, `{"do":"send","at":"0s","on":"c0","to":"c1","text":"Hi"}`, "c0 is not running"},
+		{calm, `{"do":"send","at":"2s","on":"c0","to":"c1"}`, "needs a text"},
+		{calm, `{"do":"send","at":"2s","on":"c0","to":"c9","text":"Hi"}`, "no account 9"},
+		{calm, `{"do":"crash","at":"6s","for":"1s","on":"n1"}`, "earlier moment"},
+		{calm, `{"do":"crash","at":"2s","for":"1s","on":"n4"}`, "want a replica"},
+		{calm, `{"do":"cut-link","at":"2s","for":"1s","on":"n1","to":"n1"}`, "two different servers"},
+		{calm, `{"do":"add-server"}`, "no action"},
+		{`{"spares":1,"chaos":"1s"}`, `{"do":"crash","for":"1s","on":"n4"}`, "has not joined"},
+		{`{"faults":[{"kind":"lying-disk","on":"n2","at":"300ms"}]}`, crash, "fails before that moment"},
+		{`{"chaos":"1h"}`, "null", "too large"},
+		{`{"faults":[{"kind":"old-image","on":"n1","arg":100000}]}`, "null", "too large"},
+		{`{"ops":[` + strings.Repeat(`{"op":"send"},`, maxPlayItems) + `{"op":"send"}]}`, "null", "too large"},
+		{`{"ops":[{"op":"list","text":"Hi"}]}`, "null", "only a send"},
+		{`{"ops":[{"op":"send","at":"1s"}]}`, "null", "only a send with a text"},
+		{`{"ops":[{"op":"send","text":"Hi"},{"op":"send","text":"Hi"}]}`, "null", "another send has the text"},
+		{`{"servers":3}`, "null", `unknown field "servers"`},
+	} {
+		if _, err := click(c.plan, strings.Fields(c.edits)...); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%.40q, %s: got %v, want %q", c.plan, c.edits, err, c.want)
+		}
+	}
+}
+
+// samePast says whether two runs have the same steps, facts and trace before a time.
+func samePast(a, b *Case, at Span) bool {
+	past := func(c *Case) []any {
+		n := slices.IndexFunc(c.Tape.Steps, func(s Step) bool { return s.At >= time.Duration(at) })
+		trace := RunWith(c.Result.Plan, Options{Until: c.Tape.Steps[n-1].Event}).Trace // it covers the machines' states
+		return []any{c.Tape.Steps[:n], c.Tape.Facts[:c.Tape.Steps[n].Facts], trace}
+	}
+	return reflect.DeepEqual(past(a), past(b))
+}
+
+// Whatever the world and the click, all that came before the click stays the same, and the world still passes.
+func TestEditKeepsThePast(t *testing.T) {
+	tier.Again(t, "sweeps")
+	t.Parallel()
+	actions := []string{"send", "crash", "pause", "cut-link", "send", "isolate", "rot", "power-cut"}
+	from, to := seedRange(t, tier.Size[uint64](0, 60))
+	plans := []Plan{readPlan(t, "lessons/leader-dies.json"), readPlan(t, "lessons/calm.json"), Short(1), Short(2)}
+	for seed := from; seed <= to; seed++ {
+		plans = append(plans, Generate(seed, Lite))
+	}
+	for i, p := range plans {
+		r, before := plan.Dice(p.Seed).Roll(0, uint64(i)), NewCase(p)
+		for k := range 3 {
+			e := randomEdit(r, &p, actions[(3*i+k)%len(actions)])
+			text, _ := json.Marshal(e)
+			edited, _, err := readPlayRequest(requestOf(string(before.Result.Plan.Encode()), string(text)))
+			if err != nil && p.Machines() == 1 {
+				continue // it has no links
+			} else if err != nil {
+				t.Fatal(err)
+			}
+			after := NewCase(edited)
+			if after.Result.Failure != nil {
+				t.Fatalf("seed %d, %s:\n%s", p.Seed, text, Card(&after))
+			}
+			if !samePast(&before, &after, e.At) || before.Result.Trace == after.Result.Trace {
+				t.Errorf("seed %d, %s: the past has changed, or the future has not", p.Seed, text)
+			}
+			before = after
+		}
+	}
+}
+
+func randomEdit(r *plan.Roll, p *Plan, action string) edit {
+	n := r.UpTo(p.Voters)
+	e := edit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)), For: Span(r.Between(1, 2*time.Second)),
+		On: Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
+	if e.isSend() {
+		e.On, e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients))), Target(fmt.Sprint("c", r.UpTo(p.Clients)))
+	}
+	return e
+}
+
+// The comparison of two pasts notices an edit that changes an id.
+func TestRenumberingChangesThePast(t *testing.T) {
+	p := readPlan(t, "lessons/calm.json")
+	renumbered := readPlan(t, "lessons/calm.json")
+	renumbered.Ops[0].ID = 99
+	if a, b := NewCase(p), NewCase(renumbered); samePast(&a, &b, Span(2*time.Second)) {
+		t.Error("the pasts count as the same")
+	}
+}
+
+// The picture has a plain sentence for each kind of fault.
+func TestEveryFaultIsExplained(t *testing.T) {
+	p := Generate(1, Lite)
+	for _, spec := range (Options{}).catalog().Faults {
+		family, text := report.ExplainFault(spec.Kind, "@")
+		if family == "" || strings.Contains(text, "@") && spec.SampleTarget(&p) == "" {
+			t.Errorf("%s needs a sentence in sim/internal/report/fault_words.go, with @ only for a victim", spec.Kind)
+		}
+	}
+}
+
+// The summary gives both verdicts, also when there was nothing to judge.
+func TestSummaryGivesBothVerdicts(t *testing.T) {
+	p := readPlan(t, "lessons/power-cut.json")
+	nobody := p
+	nobody.Clients, nobody.Ops = 0, nil
+	for word, p := range map[string]Plan{"Pass": p, "Unknown": nobody} {
+		r := Run(p)
+		text := report.Summary(&r, "how")
+		for _, want := range []string{"3 servers", "2.5 s    All servers lose power", "judge      " + word, "Porcupine  " + word} {
+			if !strings.Contains(text, want) {
+				t.Errorf("nothing says %q:\n%s", want, text)
+			}
+		}
+	}
+}
+
+// A request that is taken gives a plan that can be saved and read again.
+func FuzzPlayRequest(f *testing.F) {
+	f.Add(requestOf("{}", `{"do":"cut-link","at":"2s","for":"1s","on":"n1","to":"n2"}`))
+	f.Add(requestOf(lesson("leader-dies"), `{"do":"send","at":"2s","on":"c0","to":"c1","text":"Hi"}`))
+	f.Fuzz(func(t *testing.T, request []byte) {
+		if p, _, err := readPlayRequest(request); err == nil {
+			if _, err := ReadPlan(strings.NewReader(string(p.Encode()))); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+// How long a calm world takes to follow a click, from the request to the picture's data.
+func BenchmarkClick(b *testing.B) {
+	request := requestOf(lesson("calm"), `{"do":"power-cut","at":"2s","for":"1s"}`)
+	for b.Loop() {
+		if _, err := Play(request); err != nil {
+			b.Fatal(err)
+		}
+	}
+	if each := b.Elapsed() / time.Duration(b.N); each > time.Second/2 {
+		b.Errorf("a click takes %v, want at most half a second", each)
+	}
+}
