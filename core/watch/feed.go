@@ -187,12 +187,19 @@ func (m *Machine) tryNextServer(f *watched, why string, out *Output) {
 	f.detach(out)
 	f.note(Note{Kind: Left, Why: why}, out)
 	f.tries++
-	f.Server = (f.Server + 1) % m.cfg.Servers
+	f.Server = m.serverAfter(f.Server)
 	if rounds := f.tries / m.cfg.Servers; rounds > 0 {
 		f.deadline = m.now + BackOff(rounds)
 		return
 	}
 	m.attach(f, out)
+}
+
+func (m *Machine) serverAfter(server int) int {
+	if m.cfg.Backwards {
+		return (server + m.cfg.Servers - 1) % m.cfg.Servers
+	}
+	return (server + 1) % m.cfg.Servers
 }
 
 func (m *Machine) tick(out *Output) {

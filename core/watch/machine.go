@@ -20,6 +20,10 @@ type Config struct {
 
 	// Session gives the device's present machine for commands, which knows the history that the device follows. It is only read.
 	Session func() *session.Client
+
+	// Backwards has feeds try the servers in falling order. Half of all devices do, so that the feeds of a server that
+	// fails do not all go to the same other one.
+	Backwards bool
 }
 
 // Machine runs all feeds of one device.

@@ -110,3 +110,19 @@ func TestFeedAfterARollback(t *testing.T) {
 		{Tick{}, "ask s0 at 2/7"},
 	})
 }
+
+// The feeds of a server that fails go to both its neighbours, and each still asks all servers.
+func TestFeedsSpreadOverBothNeighbours(t *testing.T) {
+	for backwards, order := range map[bool][]int{false: {1, 2, 0}, true: {2, 1, 0}} {
+		s := session.NewClient(session.ClientConfig{Servers: 3, Void: []byte{1}}, session.ClientRecovered{}, 0)
+		m := New(Config{Servers: 3, Backwards: backwards, Session: func() *session.Client { return s }})
+		var out Output
+		m.Step(0, Start{}, &out)
+		for _, want := range order {
+			m.Step(0, ServerDown{Server: m.Subscription(0).Server}, &out)
+			if got := m.Subscription(0).Server; got != want {
+				t.Fatalf("backwards %t: the feed goes to server %d, want %d", backwards, got, want)
+			}
+		}
+	}
+}

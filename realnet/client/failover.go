@@ -13,7 +13,7 @@ import (
 
 // A server that is frozen, cut off or far behind sends no events, and neither does one that has none. So each trunk that carries
 // feeds is probed, once for all of them. probe.go decides when. While a server is suspect the others are probed too, and the
-// feeds go to the first that answers.
+// feeds go to the first that answers. Beats shorten that: see beats.go.
 
 // probing is a trunk's part in that.
 type probing struct {
@@ -21,6 +21,8 @@ type probing struct {
 	timer       *time.Timer   // rings at wakeAt; nil: never set
 	due         bool          // a probe waits for the next frame
 	wantedUntil time.Duration // feeds of a suspect server may come here until then
+	beatsWanted bool
+	lost        []uint64 // the servers that the last beat named
 }
 
 // probeID names the probe on the wire. No link gives this name, because links count their calls from 1.
@@ -46,15 +48,16 @@ func (t *trunk) tick() {
 		p.due = true
 		t.touch()
 	}
+	t.wantBeats(d == following)
 	if p.wakeAt != 0 {
 		t.tickIn(p.wakeAt - now)
 	}
 	if d == noDemand && len(t.links) == 0 { // it was opened for feeds that did not come
 		t.close()
 	}
-	if leave {
+	if leave || p.late {
 		for _, l := range t.links {
-			l.client.failOver(l, now)
+			l.client.failOver(l, now, leave)
 		}
 	}
 }
@@ -99,6 +102,10 @@ func (f *Feed) uses(l *clientLink) bool {
 	return s.Server == l.server && s.Sub != 0
 }
 
+func (c *Client) hasFeedOn(l *clientLink) bool {
+	return slices.ContainsFunc(c.feeds, func(f *Feed) bool { return f.uses(l) })
+}
+
 // probeAnswered takes the reply to a probe. A server that is current says that it does not know the device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
@@ -106,12 +113,15 @@ func (t *trunk) probeAnswered(r *wire.Reply) {
 	t.tick()
 }
 
-// failOver moves the feeds on the link of a suspect server to one that is known to be current, if there is one yet.
-func (c *Client) failOver(l *clientLink, now time.Duration) {
-	if !slices.ContainsFunc(c.feeds, func(f *Feed) bool { return f.uses(l) }) {
+// failOver moves the feeds on the link of a late or suspect server, if a better one is known yet.
+func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
+	if !c.hasFeedOn(l) {
 		return
 	}
-	address := c.currentServer(l, now)
+	address := c.inquire(l, now)
+	if address == "" && suspect {
+		address = c.currentServer(l, now)
+	}
 	if address == "" {
 		return
 	}
@@ -142,25 +152,10 @@ func (c *Client) trySpare(l *clientLink) {
 
 // currentServer has the servers other than that of l probed, and gives one that has answered since l's became suspect.
 func (c *Client) currentServer(l *clientLink, now time.Duration) string {
-	var others []*trunk
-	add := func(address string) {
-		others = append(others, c.owner.trunk(c.pool, trunkKey{c.target(address), c.cfg.Agent}, helloOrigin(c.hello)))
-	}
-	for _, s := range c.servers {
-		switch {
-		case s.link == nil:
-			add(s.address)
-		case s.link != l:
-			others = append(others, s.link.trunk)
-		}
-	}
-	for _, address := range c.spare {
-		add(address)
-	}
 	var current []string
-	for _, t := range others {
+	for _, s := range c.othersThan(l) {
+		t := c.wantTrunk(s, now)
 		p := &t.probing
-		p.wantedUntil = now + probeEvery
 		if p.replaces(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
@@ -172,6 +167,26 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 		return ""
 	}
 	return current[int(c.cfg.Device[1])%len(current)] // the feeds of many clients spread
+}
+
+// othersThan gives the servers other than that of l, with the spare ones.
+func (c *Client) othersThan(l *clientLink) []place {
+	others := slices.Delete(slices.Clone(c.servers), l.server, l.server+1)
+	for _, address := range c.spare {
+		others = append(others, place{address: address})
+	}
+	return others
+}
+
+// wantTrunk gives a trunk to a server, and notes that feeds may come to it.
+func (c *Client) wantTrunk(s place, now time.Duration) (t *trunk) {
+	if s.link != nil {
+		t = s.link.trunk
+	} else {
+		t = c.owner.trunk(c.pool, trunkKey{c.target(s.address), c.cfg.Agent}, helloOrigin(c.hello))
+	}
+	t.probing.wantedUntil = now + probeEvery
+	return t
 }
 
 // feedServer is where a new feed asks first. The feeds of many clients spread over the servers, but avoid one that the client's

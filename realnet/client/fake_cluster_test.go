@@ -85,6 +85,8 @@ type fakeStream struct {
 	grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
 	mu  sync.Mutex
 	cut chan struct{}
+
+	beats atomic.Bool // the client has asked for them
 }
 
 func (s *fakeStream) send(f *wire.ServerFrame) {
@@ -189,6 +191,9 @@ func (s *fakeServer) Session(raw grpc.BidiStreamingServer[wire.ClientFrame, wire
 func (s *fakeServer) frame(stream *fakeStream, f *wire.ClientFrame) error {
 	if err := wire.CheckClientFrame(f); err != nil {
 		s.cluster.t.Errorf("frame: %v", err)
+	}
+	if f.GetBeats() != nil {
+		stream.beats.Store(f.GetBeats().GetEveryMs() > 0)
 	}
 	for _, w := range f.GetCalls() {
 		call, _, err := wire.DecodeCall(w)

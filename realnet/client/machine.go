@@ -96,7 +96,7 @@ func (c *Client) birth() error {
 		c.storedFed = box.lastFed()
 	}
 	c.watcher = watch.New(watch.Config{Servers: len(c.servers), FollowRestore: c.cfg.FollowRestore, LastFed: c.storedFed,
-		Session: func() *session.Client { return c.machine }})
+		Backwards: c.cfg.Device[1]%2 == 1, Session: func() *session.Client { return c.machine }})
 	return nil
 }
 
@@ -113,7 +113,10 @@ func (e stepped) happen(c *Client) {
 
 func (look inspected) happen(c *Client) { look(c) }
 
-func (e started) happen(c *Client) { c.start(e.op) }
+func (e started) happen(c *Client) {
+	c.avoidLostServer()
+	c.start(e.op)
+}
 
 // start gives a request to the machine.
 func (c *Client) start(o *op) {

@@ -20,6 +20,9 @@ type prober struct {
 	suspectSince time.Duration // 0: the server is not suspect
 	refused      bool          // the last answer said that the server is not current
 
+	beatAt time.Duration // of the last beat; 0: none has come
+	late   bool          // the next one is overdue, so another server is asked about this one
+
 	wakeAt time.Duration // when to tick next; 0: not before the demand changes
 	waited bool          // the last tick came late and gave no verdict
 }
@@ -39,6 +42,9 @@ const (
 	mostRoundTrip  = 2 * time.Second
 	suspectRecheck = 100 * time.Millisecond
 	lateTick       = 250 * time.Millisecond // a tick so late shows that this process did not run
+
+	beatEvery  = 700 * time.Millisecond
+	beatWithin = beatEvery + 500*time.Millisecond // plus a round trip
 )
 
 // tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave now.
@@ -46,6 +52,7 @@ const (
 func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
 	if d == noDemand {
 		p.quietSince, p.suspectSince, p.refused, p.wakeAt = 0, 0, false, 0
+		p.beatAt, p.late = 0, false
 		return false, false
 	}
 	// After a pause of this process, what has arrived meanwhile is read first. Only once: a busy process is always late.
@@ -62,6 +69,11 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	p.received = received
 
 	overdueAt := p.quietSince + answerWithin + 2*p.roundTrip
+	lateAt := overdueAt
+	if p.beatAt != 0 { // the probe leaves before the beat is late, and has the rest of that time
+		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
+	}
+	p.late = p.quietSince != 0 && now >= lateAt && !p.waited
 	switch suspect := p.refused || p.quietSince != 0 && now >= overdueAt; {
 	case suspect:
 		if p.suspectSince == 0 {
@@ -70,7 +82,7 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 		p.wakeAt = now + suspectRecheck
 		return send, !p.waited
 	case p.quietSince != 0:
-		p.suspectSince, p.wakeAt = 0, overdueAt
+		p.suspectSince, p.wakeAt = 0, min(overdueAt, max(lateAt, now+suspectRecheck/2))
 	default:
 		p.suspectSince, p.wakeAt = 0, p.nextAt
 	}
@@ -92,6 +104,21 @@ func (p *prober) answered(now time.Duration, current bool) {
 	}
 	p.sentAt, p.refused = 0, !current
 }
+
+// beat takes a beat. One that is current does for a probe, once a probe has measured the round trip. A tick must follow.
+func (p *prober) beat(now time.Duration, current bool) {
+	switch {
+	case p.confirmedAt == 0 || p.refused:
+	case current:
+		p.nextAt = now + probeEvery
+	default:
+		p.nextAt = min(p.nextAt, now)
+	}
+	p.beatAt = now
+}
+
+// beating says that the last beat is recent.
+func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatWithin }
 
 // granted notes that the server has granted a feed, which is as good as an answer until the next probe is due.
 func (p *prober) granted(now time.Duration) {

@@ -227,7 +227,7 @@ func (t *trunk) flush() error {
 	for t.unwritten.Unwritten() < wire.AtOnce { // if not, it tells us when
 		n := t.ready()
 		f := &t.next
-		if n == 0 && !t.probing.due && f.Hello == nil && len(f.Attaches)+len(f.Acks)+len(f.Detaches) == 0 {
+		if n == 0 && !t.probing.due && f.Hello == nil && f.Beats == nil && len(f.Attaches)+len(f.Acks)+len(f.Detaches) == 0 {
 			return nil
 		}
 		f.Calls = t.calls[:n]
@@ -270,7 +270,7 @@ func (t *trunk) sent(calls int) {
 	clear(f.Attaches)
 	clear(f.Acks)
 	clear(f.Detaches)
-	f.Hello, f.Calls = nil, nil
+	f.Hello, f.Calls, f.Beats = nil, nil, nil
 	f.Attaches, f.Acks, f.Detaches = f.Attaches[:0], f.Acks[:0], f.Detaches[:0]
 }
 
@@ -334,6 +334,9 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 				l.client.trySpare(l)
 			}
 		}
+	}
+	if f.Beat != nil && !t.closed {
+		t.beatHeard(f.Beat)
 	}
 	return nil
 }
