@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +21,27 @@ func TestWorkdayDeliversEverything(t *testing.T) {
 	rows := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if cells := strings.Split(rows[len(rows)-1], " | "); len(rows) != 3 || cells[5] != "0" || strings.Contains(rows[2], ", and ") {
 		t.Errorf("the table is\n%s", &out)
+	}
+}
+
+// Pages and terminals get through each fault on one cluster, with every message. Their absence and the election are seen.
+func TestFaultsInTurn(t *testing.T) {
+	tier.Nightly(t, "servers")
+	const args = "people --people 30 --rate 10 --warmup 0s --settle 1s --duration 200ms --timeout 2m --json " +
+		"--fault kill,stall,stop,freeze"
+	for _, apps := range []string{"", " --terminals --messages-only"} {
+		var out strings.Builder
+		if err := run(t.Context(), strings.Fields(args+apps), &out); err != nil || strings.Count(out.String(), "\n") != 4 {
+			t.Fatalf("%s: %v\n%s", apps, err, &out)
+		}
+		for line := range strings.Lines(out.String()) {
+			var r faultResult
+			err := json.Unmarshal([]byte(line), &r)
+			unseen := r.Fault != "stall" && (r.Visible == 0 || r.Elections == 0)
+			if err != nil || unseen || r.Missing+r.Away > 0 || r.OthersP99 == 0 {
+				t.Errorf("%s: %s", apps, line)
+			}
+		}
 	}
 }
 
