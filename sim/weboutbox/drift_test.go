@@ -48,6 +48,10 @@ type twins struct {
 	random *rand.Rand
 	now    time.Duration
 
+	// Of browser.js. They are used too often to compile a script each time.
+	runTimer func(byMs float64) bool
+	state    *goja.Object
+
 	pageDid, modelDid []string // at this moment
 
 	sockets         int         // ever made
@@ -86,6 +90,8 @@ func newTwins(script *goja.Program, seed uint64) *twins {
 	must(w.vm.RunProgram(browser))
 	w.run("setUp(%d, %d, %t)", cfg.Servers, cfg.Home, cfg.Visible)
 	must(w.vm.RunProgram(script))
+	must(0, w.vm.ExportTo(w.vm.Get("runTimer"), &w.runTimer))
+	w.state = w.run("modules.state").ToObject(w.vm)
 	return w
 }
 
@@ -151,7 +157,7 @@ func (w *twins) advance(to time.Duration) error {
 		for w.model.Deadline() <= w.now {
 			w.step(pagerules.Tick{})
 		}
-		for w.run("runTimer(%d / 1e6)", w.now+rounding).ToBoolean() {
+		for w.runTimer(float64(w.now+rounding) / 1e6) {
 		}
 		if err := w.compare(); err != nil || w.now == to {
 			return err
@@ -161,7 +167,7 @@ func (w *twins) advance(to time.Duration) error {
 }
 
 func (w *twins) compare() error {
-	if w.run("modules.state.online").ToBoolean() {
+	if w.state.Get("online").ToBoolean() {
 		w.pageDid = append(w.pageDid, "be online")
 	}
 	if w.model.Online() {

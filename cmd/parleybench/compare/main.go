@@ -9,11 +9,13 @@
 //	go -C cmd/parleybench/compare run .
 //
 // With -deliveries it measures chat in rooms instead, beside NATS JetStream and Debian's ejabberd (deliveries.go).
+// With -catch-up it measures how soon those people have all messages after a kill (catch_up.go).
 //
 // It needs Linux, for what processes cost.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -43,7 +45,8 @@ type options struct {
 	svg         string
 	into        string
 	kills       int
-	people      int               // of -deliveries; 0: it is not given
+	people      int // of -deliveries or -catch-up; 0: neither is given
+	catchUp     bool
 	devices     int               // of -push
 	bin         string            // where the programs are
 	versions    map[string]string // of the others
@@ -81,6 +84,13 @@ func run(ctx context.Context) error {
 	}
 	if syncs {
 		return countSyncs(ctx, o, dir)
+	}
+	if o.catchUp {
+		text, err := o.catchUps(ctx, dir)
+		if err != nil {
+			return err
+		}
+		return o.tell("comparison-catch-up", text)
 	}
 	if o.people > 0 {
 		text, err := o.deliveries(ctx, dir)
@@ -139,10 +149,17 @@ func parse() (o *options, syncs bool, err error) {
 	flag.BoolVar(&syncs, "syncs", false, "measure nothing, but have strace count the syncs of each (needs strace)")
 	deliveries := flag.Bool("deliveries", false, "instead, find the most deliveries a second at a p99 below 100 ms;\n"+
 		"the defaults are then -size 100 -systems "+deliverySystems)
-	people := flag.Int("people", 5000, "with -deliveries: `N` people are online")
+	flag.BoolVar(&o.catchUp, "catch-up", false, "instead, kill the leader, and measure until all people have all messages;\n"+
+		"the defaults are then -people 2000 -size 100 -warmup 5s -systems "+catchUpSystems)
+	people := flag.Int("people", 5000, "with -deliveries or -catch-up: `N` people are online")
 	if flag.Parse(); *deliveries {
 		o.people, o.size, systems = *people, 100, deliverySystems
 		flag.Parse() // again, over these defaults
+	}
+	if o.catchUp {
+		*people, o.size, o.warmup, systems = 2000, 100, 5*time.Second, catchUpSystems
+		flag.Parse()
+		o.people = *people
 	}
 	for _, text := range strings.Split(connections, ",") {
 		n, err := strconv.Atoi(text)
@@ -153,6 +170,9 @@ func parse() (o *options, syncs bool, err error) {
 	}
 	if o.systems = strings.Split(systems, ","); o.rounds < 1 || o.share < 1 || o.duration <= 0 || o.size < 16 {
 		return nil, false, errors.New("-rounds, -share, -duration or -size is too small")
+	}
+	if o.catchUp {
+		return o, false, cmp.Or(o.checkCatchUp(*deliveries), o.checkDeliveries(syncs))
 	}
 	if *deliveries {
 		return o, false, o.checkDeliveries(syncs)
@@ -186,7 +206,7 @@ func (o *options) checkDeliveries(syncs bool) error {
 		return fmt.Errorf("-people: %d to %d", fewestPeople, mostPeople)
 	}
 	if syncs || o.kills > 0 || o.devices > 0 || o.svg != "" {
-		return errors.New("-deliveries does not go with -syncs, -failover, -push or -svg")
+		return errors.New("-deliveries and -catch-up do not go with -syncs, -failover, -push or -svg")
 	}
 	return nil
 }
