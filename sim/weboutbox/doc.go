@@ -4,4 +4,5 @@
 // storage, a second box for the same device, devices that are fenced or closed, restores from a backup, and cancelled commands.
 //
 // failover_test.go runs realnet/web/page/net/failover.js the same way, against servers that die, freeze or lose their majority.
+// drift_test.go runs it with connection.js and servers.js beside their model in Go, package pagerules.
 package weboutbox
