@@ -141,7 +141,7 @@ func (d *workday) spread(ctx context.Context) error {
 
 func (d *workday) leave() {
 	for _, p := range d.people {
-		p.app.quit()
+		d.connected.Go(p.app.quit) // all at once: each waits for a lock, which takes long under overload
 	}
 	d.connected.Wait()
 }

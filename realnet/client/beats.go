@@ -28,12 +28,17 @@ func (t *trunk) wantBeats(want bool) {
 }
 
 func (t *trunk) beatHeard(b *wire.Beat) {
-	t.probing.beat(clock(), b.GetCurrent())
-	t.probing.lost = b.GetLost()
+	now, p := clock(), &t.probing
+	if len(b.GetLost()) > len(p.lost) {
+		p.rushUntil = now + rushFor
+	}
+	p.beat(now, b.GetCurrent())
+	p.lost = b.GetLost()
 	t.tick()
 	if len(b.GetLost()) == 0 {
 		return
 	}
+	t.wakeWaiting()
 	for _, l := range t.links {
 		if !l.client.machine.Idle() {
 			l.client.avoidLostServer()
@@ -43,11 +48,26 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 
 // namesLost says whether a recent beat on t has named the server of a link.
 func (c *Client) namesLost(t *trunk, l *clientLink, now time.Duration) bool {
-	isThere := func(id uint64) bool {
-		place, ok := c.nodes[raft.ID(id)]
-		return ok && place == l.server
+	return c.names(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) && !c.watcher.Outdated(t.hello.GetEpoch())
+}
+
+// names says whether one of ids is the server at an address.
+func (c *Client) names(ids []uint64, address string) bool {
+	return slices.ContainsFunc(ids, func(id uint64) bool {
+		if place, ok := c.nodes[raft.ID(id)]; ok {
+			return c.servers[place].address == address
+		}
+		return addressIn(c.hello, raft.ID(id)) == address
+	})
+}
+
+// expectRush is for a client whose server has ended a working connection: all its other clients are on their way too.
+func (c *Client) expectRush(now time.Duration) {
+	for _, s := range c.servers {
+		if s.link != nil {
+			s.link.trunk.probing.rushUntil = now + rushFor
+		}
 	}
-	return slices.ContainsFunc(t.probing.lost, isThere) && t.probing.beating(now) && !c.watcher.Outdated(t.hello.GetEpoch())
 }
 
 // avoidLostServer has requests go elsewhere if the cluster has lost their server. It is called only when there is a
@@ -66,11 +86,11 @@ func (c *Client) avoidLostServer() {
 // inquire asks one other server about that of l, whose beat is late. It gives that server's address once it says that
 // the cluster has lost l's. Asking all would cost each of them a handshake, just when they have the least time.
 func (c *Client) inquire(l *clientLink, now time.Duration) string {
-	others := c.othersThan(l)
+	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool { return c.names(l.trunk.probing.lost, s.address) })
 	if len(others) == 0 {
 		return ""
 	}
-	t := c.wantTrunk(others[int(c.cfg.Device[1])%len(others)], now)
+	t := c.wantTrunk(others[int(c.cfg.Device[1])%len(others)], l, now)
 	t.watch()
 	if !c.namesLost(t, l, now) {
 		return ""

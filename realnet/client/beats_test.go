@@ -58,6 +58,37 @@ func TestMissingBeatIsLate(t *testing.T) {
 	}
 }
 
+// A server that takes in the clients of another gets more time, but only during that rush.
+func TestBusyServerKeepsItsFeedsInARush(t *testing.T) {
+	for asked, want := range map[time.Duration]time.Duration{time.Second: 6 * time.Second, time.Minute: 61 * time.Second} {
+		p := prober{rushUntil: rushFor}
+		for now := asked; p.suspectSince == 0; now = p.wakeAt {
+			p.tick(now, attaching, 0)
+		}
+		if p.suspectSince != want {
+			t.Errorf("asked at %v: suspect at %v, want %v", asked, p.suspectSince, want)
+		}
+	}
+}
+
+// After a kill a client expects a rush, and does not ask the dead server about others for a moment.
+func TestDeadServerIsNotAskedAtOnce(t *testing.T) {
+	cluster := newFakeCluster(t, 3)
+	c := newTestClient(t, Config{Servers: cluster.addresses(), Device: session.DeviceID{0, 2}})
+	mustWatch(t, c, WatchFrom{})
+	got := inspect(c, func(c *Client) [3]bool {
+		before, first := clock(), c.servers[0].link.trunk
+		first.beatHeard(&wire.Beat{})
+		first.end(errCut)
+		l := c.servers[1].link
+		soon, later := c.othersThan(l, before), c.othersThan(l, clock()+probeEvery)
+		return [3]bool{l.trunk.probing.rushUntil > before, len(soon) == 1, len(later) == 2}
+	})
+	if got != [3]bool{true, true, true} {
+		t.Errorf("expects a rush, leaves the server out, asks it later: %v", got)
+	}
+}
+
 // beatUntil has a server send beats to those who want them, until done says so.
 func (c *fakeCluster) beatUntil(server int, beat *wire.Beat, done func() bool) {
 	c.t.Helper()

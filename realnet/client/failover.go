@@ -21,6 +21,7 @@ type probing struct {
 	timer       *time.Timer   // rings at wakeAt; nil: never set
 	due         bool          // a probe waits for the next frame
 	wantedUntil time.Duration // feeds of a suspect server may come here until then
+	waiting     []*trunk      // those feeds' trunks, which are ticked at this server's next answer
 	beatsWanted bool
 	lost        []uint64 // the servers that the last beat named
 }
@@ -111,6 +112,14 @@ func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
 	t.probing.answered(clock(), code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
 	t.tick()
+	t.wakeWaiting()
+}
+
+func (t *trunk) wakeWaiting() {
+	for _, other := range t.probing.waiting {
+		t.owner.post(nil, trunkTick{other})
+	}
+	t.probing.waiting = nil
 }
 
 // failOver moves the feeds on the link of a late or suspect server, if a better one is known yet.
@@ -153,8 +162,8 @@ func (c *Client) trySpare(l *clientLink) {
 // currentServer has the servers other than that of l probed, and gives one that has answered since l's became suspect.
 func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	var current []string
-	for _, s := range c.othersThan(l) {
-		t := c.wantTrunk(s, now)
+	for _, s := range c.othersThan(l, now) {
+		t := c.wantTrunk(s, l, now)
 		p := &t.probing
 		if p.replaces(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
@@ -169,23 +178,27 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	return current[int(c.cfg.Device[1])%len(current)] // the feeds of many clients spread
 }
 
-// othersThan gives the servers other than that of l, with the spare ones.
-func (c *Client) othersThan(l *clientLink) []place {
+// othersThan gives the servers other than that of l, with the spare ones. It leaves out those whose connection has
+// just ended, because thousands of clients would otherwise dial a dead server at each tick.
+func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 	others := slices.Delete(slices.Clone(c.servers), l.server, l.server+1)
 	for _, address := range c.spare {
 		others = append(others, place{address: address})
 	}
-	return others
+	return slices.DeleteFunc(others, func(s place) bool { return s.link == nil && now < c.owner.shunnedUntil[s.address] })
 }
 
-// wantTrunk gives a trunk to a server, and notes that feeds may come to it.
-func (c *Client) wantTrunk(s place, now time.Duration) (t *trunk) {
+// wantTrunk gives a trunk to a server, and notes that the feeds of l may come to it.
+func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk) {
 	if s.link != nil {
 		t = s.link.trunk
 	} else {
 		t = c.owner.trunk(c.pool, trunkKey{c.target(s.address), c.cfg.Agent}, helloOrigin(c.hello))
 	}
 	t.probing.wantedUntil = now + probeEvery
+	if !slices.Contains(t.probing.waiting, l.trunk) {
+		t.probing.waiting = append(t.probing.waiting, l.trunk)
+	}
 	return t
 }
 

@@ -25,6 +25,8 @@ type owner struct {
 
 	dirty       []*Client // may have another deadline
 	dirtyTrunks []*trunk  // have something to send
+
+	shunnedUntil map[string]time.Duration // by address: see othersThan
 }
 
 // posted is one thing that happened to a client, or, with none, to a trunk.
@@ -46,6 +48,7 @@ func newOwner() *owner {
 		wake: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
 		clients: map[*Client]struct{}{}, trunks: map[trunkKey][]*trunk{}, timer: time.NewTimer(time.Hour),
 	}
+	o.shunnedUntil = map[string]time.Duration{}
 	go o.run()
 	return o
 }

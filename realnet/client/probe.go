@@ -20,8 +20,9 @@ type prober struct {
 	suspectSince time.Duration // 0: the server is not suspect
 	refused      bool          // the last answer said that the server is not current
 
-	beatAt time.Duration // of the last beat; 0: none has come
-	late   bool          // the next one is overdue, so another server is asked about this one
+	rushUntil time.Duration // another server has failed, and its clients keep this one busy until then
+	beatAt    time.Duration // of the last beat; 0: none has come
+	late      bool          // the next one is overdue, so another server is asked about this one
 
 	wakeAt time.Duration // when to tick next; 0: not before the demand changes
 	waited bool          // the last tick came late and gave no verdict
@@ -45,6 +46,11 @@ const (
 
 	beatEvery  = 700 * time.Millisecond
 	beatWithin = beatEvery + 500*time.Millisecond // plus a round trip
+
+	// In a rush, answers may take rushPatience longer. Clients that left a busy server would only add handshakes.
+	rushFor        = 10 * time.Second
+	rushPatience   = 4 * time.Second
+	slowestRecheck = probeEvery / 2
 )
 
 // tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave now.
@@ -68,25 +74,36 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	}
 	p.received = received
 
-	overdueAt := p.quietSince + answerWithin + 2*p.roundTrip
-	lateAt := overdueAt
-	if p.beatAt != 0 { // the probe leaves before the beat is late, and has the rest of that time
-		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
-	}
+	lateAt, overdueAt := p.limits()
 	p.late = p.quietSince != 0 && now >= lateAt && !p.waited
 	switch suspect := p.refused || p.quietSince != 0 && now >= overdueAt; {
 	case suspect:
 		if p.suspectSince == 0 {
 			p.suspectSince = now
 		}
-		p.wakeAt = now + suspectRecheck
+		p.wakeAt = now + min(suspectRecheck+now-p.suspectSince, slowestRecheck)
 		return send, !p.waited
+	case p.late:
+		p.suspectSince, p.wakeAt = 0, min(overdueAt, now+slowestRecheck)
 	case p.quietSince != 0:
-		p.suspectSince, p.wakeAt = 0, min(overdueAt, max(lateAt, now+suspectRecheck/2))
+		p.suspectSince, p.wakeAt = 0, min(overdueAt, max(lateAt, now+suspectRecheck))
 	default:
 		p.suspectSince, p.wakeAt = 0, p.nextAt
 	}
 	return send, false
+}
+
+// limits says when the present silence makes the server late, and when suspect.
+func (p *prober) limits() (lateAt, overdueAt time.Duration) {
+	overdueAt = p.quietSince + answerWithin + 2*p.roundTrip
+	lateAt = overdueAt
+	if p.beatAt != 0 { // the probe leaves before the beat is late, and has the rest of that time
+		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
+	}
+	if p.quietSince < p.rushUntil {
+		overdueAt, lateAt = overdueAt+rushPatience, lateAt+rushPatience
+	}
+	return lateAt, overdueAt
 }
 
 // answered takes the answer to the probe. A tick must follow.

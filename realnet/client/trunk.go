@@ -200,8 +200,13 @@ func (o *owner) closeTrunks() {
 // end tells all who used the trunk that it is gone.
 func (t *trunk) end(err error) {
 	t.close()
+	now := clock()
+	t.owner.shunnedUntil[t.key.Address] = now + probeEvery
 	for _, l := range t.links {
 		l.client.dropLink(l, err)
+		if t.probing.beating(now) {
+			l.client.expectRush(now)
+		}
 	}
 }
 
