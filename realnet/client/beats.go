@@ -61,7 +61,7 @@ func (c *Client) names(ids []uint64, address string) bool {
 	})
 }
 
-// expectRush is for a client whose server has ended a working connection: all its other clients are on their way too.
+// expectRush is for a client whose server has died or sent it away: all its other clients are on their way too.
 func (c *Client) expectRush(now time.Duration) {
 	for _, s := range c.servers {
 		if s.link != nil {

@@ -45,10 +45,10 @@ var processStart = time.Now()
 
 func newOwner() *owner {
 	o := &owner{
-		wake: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
+		shunnedUntil: map[string]time.Duration{},
+		wake:         make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
 		clients: map[*Client]struct{}{}, trunks: map[trunkKey][]*trunk{}, timer: time.NewTimer(time.Hour),
 	}
-	o.shunnedUntil = map[string]time.Duration{}
 	go o.run()
 	return o
 }

@@ -76,7 +76,8 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 
 	lateAt, overdueAt := p.limits()
 	p.late = p.quietSince != 0 && now >= lateAt && !p.waited
-	switch suspect := p.refused || p.quietSince != 0 && now >= overdueAt; {
+	refused := p.refused && now >= p.rushUntil // in a rush, a server that is cut off ends its feeds by itself
+	switch suspect := refused || p.quietSince != 0 && now >= overdueAt; {
 	case suspect:
 		if p.suspectSince == 0 {
 			p.suspectSince = now

@@ -337,6 +337,8 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 				l.client.passOver(l)
 			} else if declined {
 				l.client.trySpare(l)
+			} else if w.GetMoved() {
+				l.client.expectRush(clock())
 			}
 		}
 	}
