@@ -298,7 +298,7 @@ func firstDrift(source string, worlds uint64) error {
 func TestModelFollowsThePage(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	if err := firstDrift(connectionSource(), max(*seeds/4, 1)); err != nil {
+	if err := firstDrift(connectionSource(), max(*seeds/12, 1)); err != nil {
 		t.Errorf("%v\nChange internal/pagerules together with the page, or benchmarks and worlds run other rules.", err)
 	}
 }

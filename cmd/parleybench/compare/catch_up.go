@@ -111,6 +111,10 @@ type natsDay struct {
 	leader  int // of the stream
 	ledger  day.Ledger
 	running sync.WaitGroup
+
+	alive    map[string]context.Context // by a node's name
+	died     []context.CancelFunc       // end those, by a node's place
+	creating chan struct{}              // has a token for each consumer that is being made
 }
 
 // killLeader lets only people at the other nodes write, as parleybench does during a return.
@@ -133,6 +137,7 @@ func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 		return 0, err
 	}
 	_ = node.Wait() // says that it was killed
+	d.died[d.leader]()
 	d.running.Go(func() { d.tellFirstWrite(ctx, begin) })
 	at, ok := d.ledger.CaughtUp(ctx, people, write, begin+catchUpPatience)
 	if !ok {

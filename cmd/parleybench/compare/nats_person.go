@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,30 +14,37 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// A natsPerson does what nats.go's ordered consumer does, with pauses as short as those of Parley's visible page.
-// A consumer has one replica, and may live on another node than the person's connection. So the person makes a new one
-// after a gap, or when its heartbeats stop.
+// A natsPerson does what nats.go's ordered consumer does, with short pauses. A consumer has one replica, and may live on
+// another node than the person's connection. So the person makes a new one after a gap, or when that node has died.
+//
+// Two things favour NATS. People learn of the death at once, where real ones would wait for heartbeats. And they take
+// turns to make consumers, because with short timeouts their attempts would overload the nodes.
 const (
 	reconnectPause = 50 * time.Millisecond
-	heartbeatEvery = 700 * time.Millisecond
-	silenceLimit   = heartbeatEvery + 500*time.Millisecond
-	createWithin   = time.Second // a node without a leader may not answer at all
 	retryPause     = 250 * time.Millisecond
+	createWithin   = 2 * time.Second // a node without a leader may not answer at all
+	createAtOnce   = 64
 )
 
 // natsPerson gets each message of their rooms once, whichever node fails.
 type natsPerson struct {
-	ledger   *day.Ledger
+	day      *natsDay
 	home     int      // the node of the first connection
 	subjects []string // of their rooms
 	conn     *nats.Conn
 	js       jetstream.JetStream
 
+	node   string // the name of the consumer's
 	stored uint64 // the stream's number of the last message
 }
 
 // gather returns when everybody has a consumer. They stay online until ctx ends.
 func (d *natsDay) gather(ctx context.Context) error {
+	d.creating, d.alive = make(chan struct{}, createAtOnce), map[string]context.Context{}
+	for i := range d.cluster.nodes {
+		alive, died := context.WithCancel(ctx)
+		d.alive[fmt.Sprint("n", i)], d.died = alive, append(d.died, died)
+	}
 	return d.cluster.withRoomStream(ctx, nil, func(stream jetstream.Stream) error {
 		if err := forAll(ctx, len(d.people), func(person int) error { return d.join(ctx, person) }); err != nil {
 			return err
@@ -52,7 +59,7 @@ func (d *natsDay) gather(ctx context.Context) error {
 
 func (d *natsDay) join(ctx context.Context, person int) (err error) {
 	nodes := d.cluster.addresses
-	p := &natsPerson{ledger: &d.ledger, home: person % len(nodes), subjects: prefixed("post.", roomsOf(len(d.people), person))}
+	p := &natsPerson{day: d, home: person % len(nodes), subjects: prefixed("post.", roomsOf(len(d.people), person))}
 	order := slices.Concat(nodes[p.home:], nodes[:p.home])
 	if person%2 == 1 { // a node's people spread over both others
 		slices.Reverse(order[1:])
@@ -77,20 +84,26 @@ func (d *natsDay) join(ctx context.Context, person int) (err error) {
 
 // consume makes a consumer that begins after the last message. The node removes it when nobody subscribes any more.
 func (p *natsPerson) consume(ctx context.Context, within time.Duration) (*nats.Subscription, error) {
+	p.day.creating <- struct{}{}
+	defer func() { <-p.day.creating }()
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	sub, err := p.conn.SubscribeSync(nats.NewInbox())
 	if err != nil {
 		return nil, err
 	}
-	if _, err := p.js.CreatePushConsumer(ctx, "rooms", jetstream.ConsumerConfig{
+	consumer, err := p.js.CreatePushConsumer(ctx, "rooms", jetstream.ConsumerConfig{
 		DeliverSubject: sub.Subject, FilterSubjects: p.subjects,
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: p.stored + 1,
 		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true,
-		IdleHeartbeat: heartbeatEvery, InactiveThreshold: 30 * time.Second,
-	}); err != nil {
+		InactiveThreshold: 30 * time.Second,
+	})
+	if err != nil {
 		_ = sub.Unsubscribe() // fails only if the connection is closed
 		return nil, err
+	}
+	if c := consumer.CachedInfo().Cluster; c != nil {
+		p.node = c.Leader
 	}
 	return sub, nil
 }
@@ -99,7 +112,7 @@ func (p *natsPerson) consume(ctx context.Context, within time.Duration) (*nats.S
 // that busy nodes do not make consumers in vain.
 func (p *natsPerson) follow(ctx context.Context, sub *nats.Subscription) {
 	for ctx.Err() == nil {
-		p.read(sub)
+		p.read(cmp.Or(p.day.alive[p.node], ctx), sub)
 		_ = sub.Unsubscribe() // fails only if the connection is closed
 		within := createWithin
 		repeat(ctx, func() (err error) {
@@ -110,15 +123,12 @@ func (p *natsPerson) follow(ctx context.Context, sub *nats.Subscription) {
 	}
 }
 
-// read returns when the consumer is silent, or has sent something that did not arrive.
-func (p *natsPerson) read(sub *nats.Subscription) {
+// read returns when the consumer's node has died, or a message did not arrive.
+func (p *natsPerson) read(alive context.Context, sub *nats.Subscription) {
 	for received := uint64(0); ; {
-		m, err := sub.NextMsg(silenceLimit)
+		m, err := sub.NextMsgWithContext(alive)
 		if err != nil {
 			return
-		}
-		if m.Header.Get("Nats-Last-Consumer") == strconv.FormatUint(received, 10) { // a heartbeat
-			continue
 		}
 		meta, err := m.Metadata()
 		if err != nil || meta.Sequence.Consumer != received+1 {
@@ -126,7 +136,7 @@ func (p *natsPerson) read(sub *nats.Subscription) {
 		}
 		received, p.stored = meta.Sequence.Consumer, meta.Sequence.Stream
 		if due, ok := day.Stamped(string(m.Data)); ok {
-			p.ledger.Delivered(due, day.Clock())
+			p.day.ledger.Delivered(due, day.Clock())
 		}
 	}
 }

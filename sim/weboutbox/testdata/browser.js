@@ -1,4 +1,6 @@
 // As much of a browser as the page's connection needs, on a virtual clock. drift_test.go drives it.
+/* global did */
+/* eslint no-unused-vars: off -- the page and the test use these names */
 
 const window = {};
 const document = { hidden: false };
