@@ -66,7 +66,8 @@ func (d *natsDay) join(ctx context.Context, person int) (err error) {
 	}
 	p.conn, err = nats.Connect(strings.Join(order, ","), nats.DontRandomize(), nats.Secure(d.cluster.tls),
 		nats.MaxReconnects(-1), nats.ReconnectWait(reconnectPause), nats.ReconnectJitter(reconnectPause, reconnectPause),
-		nats.Timeout(stepPatience), nats.SyncQueueLen(1024))
+		nats.Timeout(stepPatience), nats.SyncQueueLen(1024),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // the default prints each lost connection
 	if err != nil {
 		return err
 	}
