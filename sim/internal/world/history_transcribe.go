@@ -19,7 +19,8 @@ func transcribeCommand(k *check.Checks, n commandNumber, cmd chat.Command, reply
 	call = describe.Call(cmd)
 	_, signIn := cmd.(chat.SignIn)
 	switch a := k.Ledger.Model.Account(reply.Result.UID); {
-	case call.Op == "" || inWarningRoom(k, &call):
+	case call.Op == "", inWarningRoom(k, &call),
+		call.Kind == lin.AdminLink: // a link can end without a call, so closedUnseen tells which devices an unlinking closes
 		call = otherCommand(chat.InfoOf(cmd).Name)
 	case signIn && reply.Code != "": // its proof names the account, and the judge knows no proofs
 		reply = &replica.Reply{Code: string(chat.BadProof), Pos: reply.Pos}
