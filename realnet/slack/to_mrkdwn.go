@@ -5,16 +5,17 @@ package slack
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 var (
-	labelledLink  = regexp.MustCompile(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
-	addressBegins = regexp.MustCompile(`^(?i:https?://|www\.)[\pL\pN\[]`)
-	accountName   = regexp.MustCompile(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
-	roomName      = regexp.MustCompile(`^#[\pL\pN][\pL\pM\pN._-]*`)
+	labelledLink  = lazyPattern(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
+	addressBegins = lazyPattern(`^(?i:https?://|www\.)[\pL\pN\[]`)
+	accountName   = lazyPattern(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
+	roomName      = lazyPattern(`^#[\pL\pN][\pL\pM\pN._-]*`)
 	// Slack has one mark for each style. The groups are what stands before, the words, and what follows.
-	doubleBold   = regexp.MustCompile(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
-	doubleStruck = regexp.MustCompile(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
+	doubleBold   = lazyPattern(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
+	doubleStruck = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
 )
 
 // Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id or "".
@@ -38,10 +39,10 @@ func Mrkdwn(text string, userID, channelID func(name string) string) string {
 func singleMarks(text string) string {
 	for range 2 { // neighbours share the character between them
 		if strings.Contains(text, "**") {
-			text = doubleBold.ReplaceAllString(text, "$1*$2*$3")
+			text = doubleBold().ReplaceAllString(text, "$1*$2*$3")
 		}
 		if strings.Contains(text, "~~") {
-			text = doubleStruck.ReplaceAllString(text, "$1~$2~$3")
+			text = doubleStruck().ReplaceAllString(text, "$1~$2~$3")
 		}
 	}
 	return text
@@ -54,12 +55,12 @@ func piece(s string, before rune, userID, channelID func(string) string) (string
 		code := s[:codeLength(s)]
 		return escape(code), len(code)
 	case s[0] == '[':
-		if m := labelledLink.FindStringSubmatch(s); m != nil {
+		if m := labelledLink().FindStringSubmatch(s); m != nil {
 			return "<" + escapeURL(m[2]) + "|" + escape(m[1]) + ">", len(m[0])
 		}
 	case isAlphanumeric(before):
 	case s[0] == '@':
-		name := accountName.FindString(s)
+		name := accountName().FindString(s)
 		if all := strings.ToLower(strings.TrimRight(name, "._-")); all == "@here" || all == "@channel" || all == "@everyone" {
 			return "<!" + all[1:] + ">", len(all)
 		}
@@ -68,7 +69,7 @@ func piece(s string, before rune, userID, channelID func(string) string) (string
 		}
 		return name, len(name)
 	case s[0] == '#' && before != '&' && before != '/':
-		if id, name := findID(roomName.FindString(s), channelID); id != "" {
+		if id, name := findID(roomName().FindString(s), channelID); id != "" {
 			return "<#" + id + "|" + name[1:] + ">", len(name)
 		}
 	case hasPrefix(s, "http://"), hasPrefix(s, "https://"), hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
@@ -108,7 +109,7 @@ func findID(typed string, find func(string) string) (id, name string) {
 
 // linkIn gives the link with which s begins, without the punctuation of the sentence around it.
 func linkIn(s string) string {
-	if !addressBegins.MatchString(s) {
+	if !addressBegins().MatchString(s) {
 		return ""
 	}
 	depth := 0
@@ -127,3 +128,8 @@ func linkIn(s string) string {
 }
 
 func escapeURL(url string) string { return escape(strings.ReplaceAll(url, "|", "%7C")) }
+
+// lazyPattern compiles a pattern at its first use. Those with classes of Unicode would slow the start of each command.
+func lazyPattern(expr string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
+}
