@@ -20,7 +20,7 @@ import (
 )
 
 // openPTY gives the two ends of a new terminal of 80 columns.
-func openPTY(t *testing.T) (master, slave *os.File) {
+func openPTY(t testing.TB) (master, slave *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
@@ -39,7 +39,7 @@ func openPTY(t *testing.T) (master, slave *os.File) {
 	return master, slave
 }
 
-func ioctl(t *testing.T, f *os.File, request uintptr, arg unsafe.Pointer) {
+func ioctl(t testing.TB, f *os.File, request uintptr, arg unsafe.Pointer) {
 	t.Helper()
 	if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, f.Fd(), request, uintptr(arg)); errno != 0 {
 		t.Fatalf("ioctl %#x: %v", request, errno)
@@ -48,7 +48,7 @@ func ioctl(t *testing.T, f *os.File, request uintptr, arg unsafe.Pointer) {
 
 // sitter is parley at a terminal of its own, and a person who types and reads.
 type sitter struct {
-	*testing.T
+	testing.TB
 	cmd    *exec.Cmd
 	master *os.File
 	slave  *os.File
@@ -65,9 +65,9 @@ func sit(t *testing.T, home string, servers []string, args ...string) *sitter {
 	return sitAt(t, parley(t, home, servers, append([]string{"--timeout", "2m"}, args...)...))
 }
 
-func sitAt(t *testing.T, cmd *exec.Cmd) *sitter {
+func sitAt(t testing.TB, cmd *exec.Cmd) *sitter {
 	t.Helper()
-	s := &sitter{T: t}
+	s := &sitter{TB: t}
 	s.more = sync.NewCond(&s.mu)
 	s.master, s.slave = openPTY(t)
 	s.cmd = cmd

@@ -283,6 +283,11 @@ func (c *Client) Members() []string {
 	return inspect(c, func(c *Client) []string { return slices.Clone(c.members) })
 }
 
+// Server gives the address of the server that the next request goes to.
+func (c *Client) Server() string {
+	return inspect(c, func(c *Client) string { return c.servers[c.machine.Server()].address })
+}
+
 // Resume sends what was held back: by Hold, or since the device was fenced.
 func (c *Client) Resume() { c.owner.post(c, stepped{session.Resume{}}) }
 

@@ -76,7 +76,7 @@ const membersWithGuest reading = "gil room members: client"
 var notCompared = map[string]map[string]string{
 	"it writes": {
 		"parley": `delete-account edit follow invite join login logout mute passwd pause pin react remove report reset
-			resume send signup unblock unfollow unmute unpin unsend`,
+			resume send signup tui unblock unfollow unmute unpin unsend`,
 		"parley bot":     "create revoke token",
 		"parley device":  "end",
 		"parley factor":  "add recovery-codes remove",

@@ -27,6 +27,7 @@ type Link interface {
 	Download(ctx context.Context, d client.Download) (chat.File, error)
 	Pending() []client.PendingLine
 	Members() []string
+	Server() string
 	Pos() replica.Pos
 	Kept(epoch uint64) uint64
 	Crossings() uint64

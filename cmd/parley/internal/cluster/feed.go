@@ -34,6 +34,7 @@ type Reader struct {
 	Crossings      int    // how often a restore or a rollback has given the feed other numbers
 
 	Live  bool           // keep live changes too: see live.go
+	Reads bool           // with Live: also changes of read marks
 	live  []replica.Push // that nobody has taken yet
 	names map[chat.ConversationID]string
 
@@ -107,9 +108,10 @@ type Grant struct {
 func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	link, uid := r.session.Link, r.session.Profile.Device.UID
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
+	g.from.Reads = r.Reads
 	g.from.Level, g.from.Live = chat.NewestLevel, true // a live change tells of erasures
 	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
-		g.from, g.wentBack = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true}, true
+		g.from, g.wentBack = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}, true
 		g.Feed, err = link.Watch(ctx, g.from)
 	}
 	if err == nil {

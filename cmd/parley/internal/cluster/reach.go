@@ -23,10 +23,16 @@ func ReachesRoom(to, body string) bool {
 func (s *Session) ReachQuestion(ctx context.Context, room string, within time.Duration) string {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(within))
 	defer cancel()
-	switch c, err := s.Summary(ctx, room); {
-	case err != nil && !problem.HasCode(err, string(chat.NoSuchRoom), string(chat.BadName)):
+	c, err := s.Summary(ctx, room)
+	if err != nil && !problem.HasCode(err, string(chat.NoSuchRoom), string(chat.BadName)) {
 		return fmt.Sprintf("This may notify all members of %s. Send it?", safe.Text(room))
-	case c.Member && c.Members > smallRoom:
+	}
+	return ReachQuestionFor(c)
+}
+
+// ReachQuestionFor is ReachQuestion for a room that was looked up already.
+func ReachQuestionFor(c chat.Summary) string {
+	if c.Member && c.Members > smallRoom {
 		return fmt.Sprintf("This may notify all %d members of %s. Send it?", c.Members, safe.Text(c.Name))
 	}
 	return ""

@@ -350,7 +350,7 @@ func (e *Editor) Width() int {
 func (e *Editor) Bell() { e.send("\a") }
 
 // Notify shows a notification on the desktop, if the terminal can.
-func (e *Editor) Notify(title, text string) { e.send(notification(title, text, os.Getenv)) }
+func (e *Editor) Notify(title, text string) { e.send(Notification(title, text, os.Getenv)) }
 
 // Away reports whether others have the terminal.
 func (e *Editor) Away() bool {

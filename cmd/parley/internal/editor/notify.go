@@ -6,11 +6,11 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// notification is the sequence that makes a terminal show a notification on the desktop. Terminals
+// Notification is the sequence that makes a terminal show a notification on the desktop. Terminals
 // that know none ignore it. Most understand OSC 777, which has a title of its own; iTerm2 only has
 // OSC 9. The environment tells which one it is, also through ssh, and whether tmux or screen stands
 // in between: those pass it on if it is wrapped (tmux: with allow-passthrough on).
-func notification(title, text string, getenv func(string) string) string {
+func Notification(title, text string, getenv func(string) string) string {
 	title = strings.ReplaceAll(safe.Line(title, 60), ";", ",") // ';' ends the title
 	text = safe.Line(text, 200)
 	osc := "\x1b]777;notify;" + title + ";" + text + "\x1b\\"

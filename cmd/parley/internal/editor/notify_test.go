@@ -18,7 +18,7 @@ func TestNotification(t *testing.T) {
 		{"console", "bob", "hi", map[string]string{"TERM": "linux"}, ""},
 		{"hostile", "a;b", "x\x1b\\\x1b]0;t\a\ny\u009c", nil, "\x1b]777;notify;a,b;x\\x1b\\\\x1b]0;t\\x07 y\\u009c\x1b\\"},
 	} {
-		if got := notification(c.title, c.text, env(c.env)); got != c.want {
+		if got := Notification(c.title, c.text, env(c.env)); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}

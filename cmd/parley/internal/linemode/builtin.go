@@ -1,6 +1,7 @@
 package linemode
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,6 +55,10 @@ func (d *Dialogue) Quit(Call) []Action { return []Action{quit{exit.OK}} }
 func (d *Dialogue) Help(Call) []Action {
 	if !d.terminal {
 		return []Action{hello{d.verbs.sections(InPipes)}}
+	}
+	if d.fullScreen {
+		verbs := slices.DeleteFunc(slices.Clone(d.verbs), func(v Verb) bool { return v.name() == "" })
+		return []Action{say{text: verbs.sections(ForAdministrators)}}
 	}
 	return []Action{say{text: d.verbs.Help(), hang: helpColumn}}
 }

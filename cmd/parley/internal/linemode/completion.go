@@ -143,7 +143,13 @@ func (m *shell) question() editor.Question {
 		m.tasks.post(m.keyPressed)
 		announce(line)
 	}
-	q.Complete = func(line string, pos int) []string {
+	q.Complete = m.completer(d, link)
+	return q
+}
+
+// completer makes Question.Complete.
+func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) []string {
+	return func(line string, pos int) []string {
 		if d.pathFollows(line[:pos]) {
 			return pathsOnTab(line[:pos], m.Getenv)
 		}
@@ -156,7 +162,6 @@ func (m *shell) question() editor.Question {
 			return inFront(peopleOnTab(ctx, link, prefix), membersOnTab(ctx, link, d.to))
 		})
 	}
-	return q
 }
 
 // peopleOnTab names the accounts that begin with prefix. If there are none, it names those whose display name has a word that does,

@@ -65,6 +65,8 @@ type Dialogue struct {
 
 	notify cluster.NotifyRules // the shell sets them before messages come
 
+	fullScreen bool // a Screen shows the messages, and has keys of its own
+
 	verbs Verbs
 	sent  pendingSends
 	paint render.Painter

@@ -55,7 +55,11 @@ var errCancelled = &problem.Error{Exit: exit.Interrupted, Text: "cancelled"}
 func (m *shell) startTransfer(a runJob) {
 	ctx, cancel := context.WithCancel(m.ctx)
 	m.cancelTransfer = cancel
-	if width := m.columns(); width > 0 {
+	width := m.columns()
+	if m.screen != nil {
+		width = screenColumns
+	}
+	if width > 0 {
 		ctx = progress.With(ctx, progress.New(statusLine{m, width - statusMargin}))
 	}
 	do := a.do

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/render"
 	"parley/realnet/client"
@@ -47,7 +48,10 @@ func (o *outage) lasts() []string {
 // learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
 func (m *shell) learnNames() {
 	m.news = m.Link.Events()
-	link := m.Link
+	m.askNames(m.Link)
+}
+
+func (m *shell) askNames(link app.Link) {
 	go func() {
 		names := map[string]string{}
 		for _, s := range link.Status(m.ctx) {
@@ -86,6 +90,9 @@ func (m *shell) heard(n client.Note) {
 	if n.Kept > 0 && m.Link != nil { // the client also counts marks of what was read
 		n.Kept = min(n.Kept, len(m.Unanswered()))
 	}
+	if m.screen != nil { // it counts them as they change
+		n.Kept = 0
+	}
 	text := render.ConnectionLine(n)
 	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
 		text += "; " + hint
@@ -93,6 +100,8 @@ func (m *shell) heard(n client.Note) {
 	switch {
 	case n.Kind == client.FeedRefused:
 		m.FeedRefused(n)
+	case m.screen != nil:
+		m.screen.heard(n, text)
 	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
 		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
 	case m.Settings.JSON && object != nil:

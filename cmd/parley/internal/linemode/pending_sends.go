@@ -146,6 +146,8 @@ func (d *Dialogue) answered(in sendDone) []Action {
 		acts = []Action{note{news}}
 	}
 	switch {
+	case d.fullScreen:
+		clear(d.sent.acked) // the feed does not come here
 	case d.terminal && l.slow:
 		d.sent.late++
 		acts = append(acts, d.settled()...)

@@ -27,15 +27,15 @@ func (m *shell) takeUp() error {
 	}
 	m.learnNames()
 	m.step(resumed{m.Profile.Device.Account})
-	m.takeUpSends()
+	m.takeUpSends(m.Link.Pending())
 	m.attach()
 	return nil
 }
 
 // takeUpSends shows what an earlier life sent and has no answer to; it is sent again by itself.
-func (m *shell) takeUpSends() {
+func (m *shell) takeUpSends(outbox []client.PendingLine) {
 	m.TellUnsent()
-	for _, line := range m.Link.Pending() {
+	for _, line := range outbox {
 		c, ok := line.Command.(chat.Send)
 		switch {
 		case ok && !line.Void:
@@ -78,7 +78,7 @@ func (m *shell) enterAs(c cluster.Login) {
 				m.showRecovery(c)
 				m.learnNames()
 				m.Link.Resume()
-				m.takeUpSends()
+				m.takeUpSends(m.Link.Pending())
 				m.attach()
 			}
 		})
@@ -110,6 +110,8 @@ func (m *shell) attach() {
 		var roots []event.Event
 		if terminal && err == nil { // now there is a server that knows
 			end = m.missedUntil(ctx)
+		}
+		if terminal && err == nil && m.screen == nil {
 			read, roots = m.howFarRead(ctx, end > g.Attached().After)
 		}
 		m.tasks.post(func() {
@@ -119,6 +121,10 @@ func (m *shell) attach() {
 			switch {
 			case !terminal:
 				m.waitFor = end
+			case m.screen != nil:
+				m.screen.backlog = end
+				m.screen.tell(Attached{})
+				m.askNames(m.screen.Session.Link) // by now the link knows all servers
 			case ctx.Err() == nil:
 				m.away, m.readBefore = end, read
 				m.heldBack = err == nil && end >= g.Attached().After+chat.RoomQueue
@@ -220,6 +226,10 @@ func (m *shell) awaitHeldBack() {
 
 // show prints events, and notes that they have been.
 func (m *shell) show(events []event.Event) error {
+	if m.screen != nil {
+		m.screen.show(events)
+		return nil
+	}
 	events = append([]event.Event(nil), events...)
 	m.prepareAlerts(events)
 	for _, e := range event.JoinErased(m.notReadBefore(events)) {
@@ -236,7 +246,7 @@ func (m *shell) show(events []event.Event) error {
 }
 
 func (m *shell) pushes() <-chan cluster.Push {
-	if m.reader == nil || m.working {
+	if m.reader == nil || m.working && m.screen == nil {
 		return nil
 	}
 	return m.reader.Pushes
@@ -248,6 +258,9 @@ func (m *shell) received(p cluster.Push) {
 	if m.reader.Crossings != crossings { // numbers and positions are used again
 		m.readBefore, m.dialogue.told, m.dialogue.seen = readState{}, nil, nil
 		m.dialogue.seenInThreads, m.dialogue.activities = nil, nil
+		if m.screen != nil {
+			m.screen.restored()
+		}
 	}
 	switch {
 	case m.away > 0:
@@ -305,6 +318,9 @@ func (m *shell) leaving(do func(context.Context) input) {
 
 // restored tells what a restore or a rollback has lost. Messages on the screen may have lost their numbers to new ones.
 func (m *shell) restored() {
+	if m.screen != nil {
+		m.screen.restored()
+	}
 	if m.dialogue.thread.root != 0 { // the number of its root may belong to another message by now
 		m.step(threadLost{})
 	}
@@ -342,6 +358,9 @@ func (m *shell) sessionOver(ended *client.FeedEndedError) error {
 		if err := forget(); err != nil {
 			return fmt.Errorf("leave: %w", err)
 		}
+	}
+	if m.screen != nil { // it has no prompt to log in at
+		return ended
 	}
 	m.step(over)
 	return nil

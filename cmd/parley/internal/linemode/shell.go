@@ -24,7 +24,8 @@ type shell struct {
 	*cluster.Session
 	dialogue Dialogue
 	console  console
-	script   bool // no prompts: stdout is data
+	screen   *Screen // nil in line mode itself
+	script   bool    // no prompts: stdout is data
 
 	ctx    context.Context
 	tasks  *taskQueue
@@ -79,8 +80,7 @@ func Run(ctx context.Context, a *app.App, verbs Verbs) error {
 	if err := s.ConfirmKey(ctx, cluster.Login{Signup: true, Name: "NAME"}, ""); err != nil {
 		return err
 	}
-	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}}
-	m.dialogue.verbs, m.dialogue.paint, m.dialogue.hints = verbs, a.Painter(), a
+	m := newShell(ctx, s, verbs)
 	if m.reader, err = s.OpenReader(); err != nil {
 		return err
 	}
@@ -88,14 +88,25 @@ func Run(ctx context.Context, a *app.App, verbs Verbs) error {
 	if err := m.openConsole(); err != nil {
 		return err
 	}
-	if err = m.atConsole(); err == nil && m.dialogue.mode != busy {
+	return m.finish(m.atConsole())
+}
+
+func newShell(ctx context.Context, s *cluster.Session, verbs Verbs) *shell {
+	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}}
+	m.dialogue.verbs, m.dialogue.paint, m.dialogue.hints = verbs, s.App.Painter(), s.App
+	return m
+}
+
+// finish leaves the cluster, after the loop has ended with err.
+func (m *shell) finish(err error) error {
+	if err == nil && m.dialogue.mode != busy {
 		m.awaitMarks(m.markShown())
 	}
 	err = m.verdict(err)
 	if m.dialogue.mode != busy {
 		m.reader.Release()()
 		m.detach()
-		s.Close()
+		m.Close()
 	}
 	return err
 }
@@ -159,6 +170,8 @@ func (m *shell) atConsole() error {
 // run is the loop.
 func (m *shell) run() error {
 	switch d := m.Profile.Device; {
+	case m.screen != nil:
+		m.screen.takeUp()
 	case d.Known() && !d.Over:
 		if err := m.takeUp(); err != nil {
 			return err
@@ -175,6 +188,9 @@ func (m *shell) run() error {
 			m.console.status(m.dialogue.paint.Typists(m.typists.at(&m.dialogue, time.Now())))
 		}
 		m.askNext()
+		if m.ending {
+			break
+		}
 		select {
 		case line := <-m.console.lines():
 			m.typed(line)
@@ -203,6 +219,10 @@ func (m *shell) stop(err error) {
 
 // askNext asks for the next line, when nothing is open. In a pipe each line is answered first.
 func (m *shell) askNext() {
+	if m.screen != nil {
+		m.screen.advance()
+		return
+	}
 	answered := m.dialogue.terminal || len(m.dialogue.sent.under) == 0 && m.waitFor <= m.reader.Inbox.Cursor
 	if m.asked || m.ending || m.dialogue.mode == busy || !answered {
 		return
@@ -334,7 +354,7 @@ func (m *shell) act(a Action) error {
 		recall := m.reader.Feed != nil && m.away == 0 // what is on its way from the feed is not fetched here
 		m.later(func(ctx context.Context) input { return m.who(ctx, a.name, recall) })
 	case findRoom:
-		recall := m.dialogue.terminal && m.reader.Feed != nil && m.away == 0
+		recall := m.dialogue.terminal && m.screen == nil && m.reader.Feed != nil && m.away == 0
 		m.later(func(ctx context.Context) input { return m.findRoom(ctx, a.line, recall) })
 	case runJob:
 		m.startJob(a)
@@ -383,6 +403,9 @@ func (m *shell) say(a say) error {
 func (m *shell) later(do func(context.Context) input) {
 	m.using++
 	go func() {
+		if m.screen != nil {
+			defer m.screen.forwardPanic()
+		}
 		in := do(m.ctx)
 		m.tasks.post(func() {
 			m.step(in)

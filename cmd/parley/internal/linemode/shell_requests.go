@@ -22,6 +22,10 @@ import (
 
 // post sends a message. Its answer comes whenever it comes.
 func (m *shell) post(l pendingSend, r client.Request) {
+	if m.screen != nil {
+		m.screen.post(l, r)
+		return
+	}
 	r.Timeout = m.Timeout
 	device := m.Profile.Device // the answer may come after its end
 	r.Done = func(o client.Outcome) {

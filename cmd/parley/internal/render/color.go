@@ -38,9 +38,9 @@ func (p Painter) short(name string) string {
 // displayRunes is how much of a display name is shown.
 const displayRunes = 40
 
-// author is who wrote a message. Anybody can take any display name, so the account's name stands behind it. A display name cannot
+// Author is who wrote a message. Anybody can take any display name, so the account's name stands behind it. A display name cannot
 // close the brackets that it stands in, or pose as a room before the author. People also see that a program wrote it.
-func (p Painter) author(e *event.Event) string {
+func (p Painter) Author(e *event.Event) string {
 	mark := ""
 	if e.Program && p.People && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name has it already
 		mark = programMark
@@ -98,3 +98,9 @@ func (p Painter) WithoutNameColours() Painter {
 	p.on = false
 	return p
 }
+
+// HasColours reports whether the painter colours names.
+func (p Painter) HasColours() bool { return p.on }
+
+// Formats reports whether the painter formats texts. That needs a terminal with UTF-8.
+func (p Painter) Formats() bool { return p.formats }

@@ -31,27 +31,27 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Erased:
 		return fmt.Sprintf("-- %s: messages %d to %d are erased", p.Address(e.Peer()), e.Seq, e.To)
 	case e.Kind == event.KindEdit && e.RemovedBy != "":
-		return fmt.Sprintf("-- %s: %s removed message %d of %s", p.Address(e.Peer()), p.Name(e.RemovedBy), e.Seq, p.author(e))
+		return fmt.Sprintf("-- %s: %s removed message %d of %s", p.Address(e.Peer()), p.Name(e.RemovedBy), e.Seq, p.Author(e))
 	case e.Kind == event.KindEdit && e.AuthorErased:
-		return fmt.Sprintf("-- %s: message %d of %s is erased", p.Address(e.Peer()), e.Seq, p.author(e))
+		return fmt.Sprintf("-- %s: message %d of %s is erased", p.Address(e.Peer()), e.Seq, p.Author(e))
 	case e.Kind == event.KindMembership:
 		return "-- " + membershipChanges[e.Change].text + " " + p.Conversation(e.Peer())
 	case e.Kind == event.KindSkipped:
 		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d%s", e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1, p.Flags)
 	case e.Kind == event.KindEdit && e.Unsent():
-		return fmt.Sprintf("-- %s: %s took back message %d", p.Address(e.Peer()), p.author(e), e.Seq)
+		return fmt.Sprintf("-- %s: %s took back message %d", p.Address(e.Peer()), p.Author(e), e.Seq)
 	case e.Kind == event.KindEdit:
-		return fmt.Sprintf("-- %s: %s edited message %d: %s", p.Address(e.Peer()), p.author(e), e.Seq, p.Body(e.Body, e.Files))
+		return fmt.Sprintf("-- %s: %s edited message %d: %s", p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files))
 	case e.Notice && e.Unsent():
-		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.author(e), p.body(e))
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.Author(e), p.body(e))
 	case e.Notice:
-		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.author(e), safe.Text(e.Body))
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.Author(e), safe.Text(e.Body))
 	case e.Mine():
 		return p.Sent(e.Peer(), "") + p.body(e)
 	case e.InRoom():
-		return "R[" + p.Conversation(e.Peer()) + " " + p.author(e) + "] " + p.body(e)
+		return "R[" + p.Conversation(e.Peer()) + " " + p.Author(e) + "] " + p.body(e)
 	}
-	return "R[" + p.author(e) + "] " + p.body(e)
+	return "R[" + p.Author(e) + "] " + p.body(e)
 }
 
 // body is the text of a message, with what it answers and what became of it.
@@ -165,7 +165,7 @@ func (p Painter) quote(q *event.Quote) string {
 	if q.Body == "" {
 		return safe.Text(q.From) + ", " + Fate(q)
 	}
-	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.excerpt(q.Body), quoteRunes))
+	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), quoteRunes))
 }
 
 // NameIn is the name of the account that a command named: as it spells it itself, if the servers know that.

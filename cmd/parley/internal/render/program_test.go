@@ -26,7 +26,7 @@ func TestProgramsAreMarked(t *testing.T) {
 // The account that is called "bot" cannot pass for a webhook by its display name.
 func TestPersonIsNotMarked(t *testing.T) {
 	e := &event.Event{Kind: event.KindMessage, Me: 1, From: 2, Names: [2]string{"#ops", "bot"}, DisplayName: "alerts"}
-	if got := (Painter{People: true}).author(e); got != "alerts (@bot)" {
+	if got := (Painter{People: true}).Author(e); got != "alerts (@bot)" {
 		t.Errorf("the author is %q", got)
 	}
 }

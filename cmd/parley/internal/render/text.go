@@ -109,8 +109,8 @@ func paint(attributes, text string) string {
 	return "\x1b[" + strings.TrimSuffix(attributes, ";") + "m" + safe.Text(text) + "\x1b[0m"
 }
 
-// excerpt is a message's text without its formatting, for a quote.
-func (p Painter) excerpt(body string) string {
+// Excerpt is a message's text without its formatting, for a quote.
+func (p Painter) Excerpt(body string) string {
 	if !p.formats {
 		return body
 	}

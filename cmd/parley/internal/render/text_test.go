@@ -129,7 +129,7 @@ func BenchmarkHardTexts(b *testing.B) {
 
 // A quote drops the formatting, but what was struck must not read as meant.
 func TestExcerptKeepsStrikes(t *testing.T) {
-	if got, want := (Painter{formats: true}).excerpt("*so* ~not `at` all~ approved ~3~"), "so ~not at all~ approved ~3~"; strings.TrimSpace(got) != want {
+	if got, want := (Painter{formats: true}).Excerpt("*so* ~not `at` all~ approved ~3~"), "so ~not at all~ approved ~3~"; strings.TrimSpace(got) != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -26,6 +26,7 @@ PARLEY_PROFILE        as --profile
 PARLEY_PASSWORD_FILE  as --password-file
 PARLEY_COLOR          as --color
 PARLEY_HOME           replaces all directories below
+VISUAL, EDITOR        the editor that Ctrl+X opens in tui; default vi
 NO_COLOR              if it is set, names get no colour
 TERM                  if it is dumb, there is no colour and no editing of lines
 TZ                    the time zone of printed times, and the default one of quiet hours

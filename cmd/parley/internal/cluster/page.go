@@ -1,0 +1,63 @@
+package cluster
+
+import (
+	"context"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Page is one answer of a history, for a screen that scrolls.
+type Page struct {
+	Messages []event.Event // with their quotes. The root of a thread comes first
+	More     bool          // there are further ones in the direction that was asked for
+	Last     uint64        // the conversation's last number
+	Partner  Person        // of a direct conversation
+	Notes    []string      // what stands before the first message: what is erased, and who cannot read yet
+}
+
+// Page asks for one page of a thread, or of a conversation without its replies.
+func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
+	q.WithoutReplies = q.Root == 0
+	reply, err := s.Ask(ctx, q)
+	older := q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) // such a server has no threads
+	if older {
+		q.WithoutReplies = false
+		reply, err = s.Ask(ctx, q)
+	}
+	t := reply.Thread
+	if err != nil || t == nil {
+		return Page{}, err
+	}
+	p := Page{Messages: s.PageEvents(reply), More: t.More, Last: t.Last}
+	if older && len(p.Messages) > 0 {
+		p.More = turn(&q, p.Messages) && q.After < t.Last
+	}
+	if t.Room == "" && !chat.IsGroup(q.With) {
+		p.Partner = s.Partner(t)
+	}
+	if t.Last == 0 && q.With != "" {
+		p.Notes = s.UnclaimedNotes(ctx, q.With)
+	}
+	if t.First > 1 && !p.More {
+		if words, _ := s.erasedPart(ctx, chat.Where{ID: t.Conversation}); words != "" {
+			p.Notes = append(p.Notes, words)
+		}
+	}
+	s.AddQuotes(ctx, p.Messages)
+	blocks := blockList{session: s}
+	for i := range p.Messages {
+		blocks.dropMention(ctx, &p.Messages[i])
+	}
+	return p, nil
+}
+
+// Borrow returns a session on the same link, for goroutines that may outlast a logout: their requests then fail.
+// It must not be closed.
+func (s *Session) Borrow() *Session {
+	p := *s.Profile
+	p.Device = new(*p.Device)
+	return &Session{App: s.App, Profile: &p, Link: s.Link, Timeout: s.Timeout}
+}

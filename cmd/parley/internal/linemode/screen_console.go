@@ -1,0 +1,69 @@
+package linemode
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+)
+
+// screenConsole collects what line mode prints, for a Screen. It is also standard error.
+type screenConsole struct {
+	screen *Screen
+	view   View
+	stderr io.Writer // for when the terminal is given back
+	closed atomic.Bool
+}
+
+// screenColumns is the width for which progress is written.
+const screenColumns = 60
+
+// Screen.report asks the questions, so these do nothing.
+func (c *screenConsole) ask(editor.Question)         {}
+func (c *screenConsole) lines() <-chan editor.Answer { return nil }
+func (c *screenConsole) redo() bool                  { return false }
+func (c *screenConsole) status(string)               {}
+
+func (c *screenConsole) bell() { c.screen.tell(Alert("\a")) }
+
+func (c *screenConsole) notify(title, text string) {
+	c.screen.tell(Alert(editor.Notification(title, text, c.screen.Session.Getenv)))
+}
+
+func (c *screenConsole) note(text string) {
+	c.screen.printed.Lines = append(c.screen.printed.Lines, text)
+}
+
+func (c *screenConsole) say(text string) error {
+	c.note(text)
+	return nil
+}
+
+func (c *screenConsole) fail(words string, p *problem.Error) error {
+	c.screen.printed.Failed = true
+	return c.say(cmp.Or(words, safe.Text(p.Text)))
+}
+
+// close prints what the view could not show any more.
+func (c *screenConsole) close() {
+	d := &c.screen.shell.dialogue
+	d.seen, d.seenInThreads = c.view.Close()
+	c.closed.Store(true)
+	for _, line := range c.screen.printed.Lines {
+		fmt.Fprintln(c.stderr, line)
+	}
+}
+
+func (c *screenConsole) Write(p []byte) (int, error) {
+	if c.closed.Load() {
+		return c.stderr.Write(p)
+	}
+	text := strings.TrimPrefix(strings.TrimSuffix(string(p), "\n"), "parley: ")
+	c.screen.shell.tasks.post(func() { c.note(text) })
+	return len(p), nil
+}

@@ -1,0 +1,94 @@
+package tui
+
+import (
+	"strings"
+
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/render"
+)
+
+// completion offers words for the one before the cursor. Line mode finds them.
+type completion struct {
+	field   *editor.Field
+	line    string // the field's text up to the cursor. The rest is void when that changes
+	begin   int    // of the word in line
+	words   []string
+	taken   int // how often Tab has put a word in
+	asked   bool
+	pressed bool // Tab came before the words
+}
+
+// completing gives the field that has the keys, and what line mode would have before its text. It may be nil.
+func (m *model) completing() (_ *editor.Field, verb string) {
+	switch d := m.dialog(); {
+	case d != nil && d.completesAs != "":
+		return &d.field, d.completesAs
+	case d == nil && m.active.selected == 0:
+		return &m.draft().Field, ""
+	}
+	return nil, ""
+}
+
+// suggest asks for words as soon as a mark shows what is being typed.
+func (m *model) suggest() {
+	c := &m.completion
+	f, verb := m.completing()
+	if f == nil {
+		*c = completion{}
+		return
+	}
+	line := f.Text()[:f.Pos()]
+	if c.field != f || c.line != line {
+		*c = completion{field: f, line: line, begin: strings.LastIndexAny(line, " \n") + 1}
+	}
+	word := line[c.begin:]
+	marked := strings.IndexAny(word, `@#\/`) == 0 || len(word) > 2 && word[0] == ':'
+	if c.asked || !marked && !c.pressed {
+		return
+	}
+	c.asked = true
+	in := m.main.in.Name
+	ask(m, func() ([]string, error) { return m.backend.Complete(in, verb+line), nil }, func(words []string, _ error) {
+		if c.field == f && c.line == line && c.taken == 0 {
+			c.words = words
+			if c.pressed {
+				c.next()
+			}
+		}
+	})
+}
+
+// next is Tab: it puts in the first word, and then each of the others.
+func (c *completion) next() {
+	c.pressed = true
+	if len(c.words) == 0 {
+		return
+	}
+	word := c.words[c.taken%len(c.words)]
+	if !strings.HasSuffix(word, "/") { // a folder goes on
+		word += " "
+	}
+	c.field.Replace(c.begin, word)
+	c.taken++
+	if len(c.words) > 1 {
+		c.line = c.field.Text()[:c.field.Pos()]
+	}
+}
+
+// view is the row of words, from the one that Tab has put in.
+func (c *completion) view() string {
+	const most = 20
+	if len(c.words) == 0 {
+		return ""
+	}
+	first := max(0, c.taken-1) % len(c.words)
+	var parts []string
+	for _, word := range c.words[first:min(len(c.words), first+most)] {
+		if strings.HasPrefix(word, ":") {
+			word = render.Emoji(word) + " " + word
+		}
+		parts = append(parts, oneLine(word[strings.LastIndexByte(strings.TrimSuffix(word, "/"), '/')+1:]))
+	}
+	parts[0] = reversed(" " + parts[0] + " ")
+	return faint("Tab ") + strings.Join(parts, "  ")
+}

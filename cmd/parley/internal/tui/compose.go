@@ -1,0 +1,242 @@
+package tui
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// draft is what is being written in a place.
+type draft struct {
+	editor.Field
+	about   *event.Event // the message that it quotes, or with editing replaces
+	editing bool
+	before  string // the text that an edit has put aside
+}
+
+// cancel ends a quote or an edit.
+func (d *draft) cancel() {
+	if d.editing {
+		d.Set(d.before)
+	}
+	d.about, d.editing, d.before = nil, false, ""
+}
+
+func (m *model) draft() *draft { return m.draftAt(m.active.place) }
+
+func (m *model) draftAt(at place) *draft {
+	if m.drafts[at] == nil {
+		m.drafts[at] = &draft{}
+	}
+	return m.drafts[at]
+}
+
+func (at place) forShell() linemode.Place {
+	return linemode.Place{Name: at.in.FullName(), UID: at.in.recipient(), Root: at.root}
+}
+
+// command has line mode do a verb in the active place.
+func (m *model) command(line string) {
+	m.output = output{}
+	m.backend.Do(linemode.Command{Place: m.active.forShell(), Line: line})
+}
+
+// parseDraft tells a command from a message. Several lines are a command only if they begin with a verb, and keep a
+// doubled mark, because pasted code often begins with a slash or two.
+func (m *model) parseDraft(text string) (_ string, isCommand bool) {
+	word, _ := linemode.CutWord(text)
+	switch {
+	case strings.IndexAny(word, `\/`) != 0:
+		return text, false
+	case strings.Contains(text, "\n"):
+		return text, m.backend.IsVerb(word[1:])
+	case len(word) > 1 && word[1] == word[0]:
+		return text[1:], false
+	}
+	return text, true
+}
+
+// submit is Enter in the field.
+func (m *model) submit() {
+	p, d := m.active, m.draft()
+	text, isCommand := m.parseDraft(d.Text())
+	switch {
+	case d.editing:
+		m.saveEdit(p.place, d)
+	case text == "" && p.in.canJoin():
+		m.command(`\join ` + p.in.Name)
+	case strings.TrimSpace(text) == "":
+	case isCommand:
+		d.Clear()
+		m.command(text)
+	case p.in.Name == "":
+		m.brief("Choose a conversation first, with Ctrl+K.")
+	case textinput.CheckBody(text) != nil:
+		m.fail(textinput.CheckBody(text))
+	default:
+		m.confirmPartner(func() { m.confirmReach(p.in, text, func() { m.send(p, text) }) })
+	}
+}
+
+func (c *conversation) canJoin() bool {
+	return chat.IsRoom(c.Name) && !c.Member && !c.Archived && !c.Private
+}
+
+// confirmPartner asks before a new account with an old name gets anything.
+func (m *model) confirmPartner(yes func()) {
+	c := m.main.in
+	if c.namesake == 0 || c.agreed {
+		yes()
+		return
+	}
+	m.confirm(m.paint.Recreated(c.Name, c.namesake)+". Write to the new account?", func() {
+		c.agreed = true
+		yes()
+	})
+}
+
+// confirmReach asks before a text notifies all members of a large room.
+func (m *model) confirmReach(c *conversation, text string, yes func()) {
+	if question := cluster.ReachQuestionFor(c.Summary); question != "" && cluster.ReachesRoom(c.Name, text) {
+		m.confirm(question, yes)
+	} else {
+		yes()
+	}
+}
+
+// outgoing is a message of this device that its pane does not have yet.
+type outgoing struct {
+	chat.Send
+	id    uint64
+	from  place  // where it was typed; zero if a verb or an earlier process has sent it
+	after uint64 // the conversation's last number at that time
+	seq   uint64 // 0: it is not acknowledged
+}
+
+func (m *model) send(p *pane, text string) {
+	d := m.draftAt(p.place)
+	c := chat.Send{To: p.in.Name, ToUID: p.in.recipient(), Body: text}
+	if p.root != 0 {
+		c.ReplyTo, c.Placement = p.root, chat.InThread
+	} else if d.about != nil {
+		c.ReplyTo = d.about.Seq
+	}
+	m.outgoing = append(m.outgoing, &outgoing{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
+	*d, m.output, m.typedAt, p.hasNew = draft{}, output{}, time.Time{}, false
+	p.toEnd()
+}
+
+// outgoingIn lists what stands below the messages of a pane. The feed can be quicker than the acknowledgement, so it
+// leaves out a message whose text is there already.
+func (m *model) outgoingIn(p *pane) (list []*outgoing) {
+	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoing) bool {
+		return o.seq != 0 && (o.from != m.active.place || o.seq <= m.active.through)
+	})
+	matched := uint64(0)
+	for _, o := range m.outgoing {
+		here := o.from.in == p.in || o.from.in == nil && format.SameName(o.To, p.in.FullName())
+		if !here || !p.holds(o.Placement, o.ReplyTo) {
+			continue
+		}
+		i := slices.IndexFunc(p.messages, func(msg *message) bool {
+			return o.from.in != nil && msg.Seq > max(o.after, matched) && msg.Own() && msg.Body == o.Body
+		})
+		if i < 0 {
+			list = append(list, o)
+		} else {
+			matched = p.messages[i].Seq
+		}
+	}
+	return list
+}
+
+func (m *model) answered(a linemode.Answered) {
+	i := slices.IndexFunc(m.outgoing, func(o *outgoing) bool { return o.id == a.ID })
+	o := m.outgoing[i]
+	if a.Err != nil { // the shell says why, and repeats the text
+		m.outgoing = slices.Delete(m.outgoing, i, i+1)
+		refused := problem.From(a.Err).Class == "rejected"
+		if d := m.drafts[o.from]; refused && d != nil && d.Text() == "" && d.about == nil {
+			d.Set(o.Body)
+		}
+		return
+	}
+	o.seq = a.Result.Seq
+	for _, later := range m.outgoing[i+1:] {
+		if later.from.in == o.from.in {
+			later.after = max(later.after, o.seq)
+		}
+	}
+	m.list.stale.add(a.Result.Conversation)
+}
+
+func (m *model) saveEdit(at place, d *draft) {
+	e, text, in := *d.about, d.Text(), at.in.FullName()
+	if err := textinput.CheckBody(text); err != nil {
+		m.fail(err)
+		return
+	}
+	d.cancel()
+	if old, _ := event.CutFiles(e.Body, e.Files); old == text {
+		return
+	}
+	m.do(func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
+		if err != nil {
+			m.fail(err)
+			m.print("not saved: " + safe.Text(text))
+		}
+	})
+}
+
+// announceTyping tells the others, now and then. Nobody waits for the answer.
+func (m *model) announceTyping() {
+	p, d := m.active, m.draft()
+	_, isCommand := m.parseDraft(d.Text())
+	if isCommand || d.editing || p.in.ID == 0 || m.now.Sub(m.typedAt) < replica.TypingEvery {
+		return
+	}
+	m.typedAt = m.now
+	q := replica.Typing{In: chat.Where{ID: p.in.ID}, Root: p.root}
+	m.do(func() error { return m.backend.typing(q) }, func(error) {})
+}
+
+// openEditor puts the editor's text back into the field, so nothing is sent without Enter.
+func (m *model) openEditor() {
+	d := m.draft()
+	m.active.selected = 0
+	m.cmds = append(m.cmds, m.backend.runEditor(d.Text(), func(text string, err error) tea.Msg {
+		return answer(func() {
+			if err != nil {
+				m.fail(fmt.Errorf("run $EDITOR: %w; the draft stays as it was", err))
+				return
+			}
+			d.Set(cleanLines(text))
+		})
+	}))
+}
+
+func (m *model) askForFile() {
+	const verb = `\upload `
+	d := &dialog{title: "Send a file to " + m.main.in.label, completesAs: verb,
+		note: "Type its path, or drop it here. Tab completes. A text can follow behind --"}
+	d.entered = func(text string) {
+		m.close(d)
+		m.active.toEnd()
+		m.command(verb + text)
+	}
+	m.confirmPartner(func() { m.push(d) })
+}

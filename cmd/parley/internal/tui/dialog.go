@@ -1,0 +1,139 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/editor"
+)
+
+// dialog takes the place of the field, to ask for something or to offer a list.
+type dialog struct {
+	kind  dialogKind
+	title string
+	note  string // stands where there are no items
+	field editor.Field
+
+	height int // how many rows it keeps for items, so that the screen stays still while they change
+	items  []item
+	chosen int
+
+	filter      func(text string) []item // gives the items for a text; may be nil
+	entered     func(text string)        // Enter without items, or y; may be nil
+	cancelled   func()                   // may be nil
+	completesAs string                   // the verb whose arguments Tab completes
+}
+
+type dialogKind uint8
+
+const (
+	entry dialogKind = iota
+	secret
+	choice // has no field
+	yesOrNo
+)
+
+// item is a row of a list.
+type item struct {
+	left, right string
+	choose      func()
+}
+
+func (m *model) dialog() *dialog {
+	if len(m.dialogs) == 0 {
+		return nil
+	}
+	return m.dialogs[len(m.dialogs)-1]
+}
+
+func (m *model) push(d *dialog) {
+	d.refresh()
+	m.dialogs = append(m.dialogs, d)
+}
+
+func (m *model) close(d *dialog) {
+	m.dialogs = slices.DeleteFunc(m.dialogs, func(open *dialog) bool { return open == d })
+}
+
+func (d *dialog) refresh() {
+	if d.filter != nil {
+		d.items, d.chosen = d.filter(d.field.Text()), 0
+	}
+}
+
+func (d *dialog) move(step int) { d.chosen = max(0, min(d.chosen+step, len(d.items)-1)) }
+
+func (m *model) confirm(question string, yes func()) {
+	m.push(&dialog{kind: yesOrNo, note: question, entered: func(string) { yes() }})
+}
+
+func (m *model) accept() {
+	switch d := m.dialog(); {
+	case len(d.items) > 0:
+		m.close(d)
+		d.items[d.chosen].choose()
+	case d.kind == yesOrNo:
+		m.close(d)
+		d.entered("y")
+	case d.entered != nil:
+		d.entered(d.field.Text())
+	}
+}
+
+func (m *model) dismiss() {
+	d := m.dialog()
+	m.close(d)
+	if d.cancelled != nil {
+		d.cancelled()
+	}
+}
+
+func (d *dialog) typeKey(k tea.KeyPressMsg) {
+	before := d.field.Text()
+	if d.kind == entry || d.kind == secret {
+		typeInto(&d.field, k)
+	}
+	if d.field.Text() != before {
+		d.refresh()
+	}
+}
+
+// sheet is a box below the panes.
+type sheet struct {
+	lines     []string
+	cursor    *tea.Position
+	itemsFrom int // the line of the first item in view
+	firstItem int
+}
+
+// drawDialog draws at most height rows.
+func (m *model) drawDialog(d *dialog, width, height int) (s sheet) {
+	inner := width - 2*boxMargin
+	var lines []string
+	switch d.kind {
+	case entry:
+		text, cursor := m.ruler.drawField(&d.field, inner-2, 1)
+		lines, s.cursor = []string{accent("› ") + text[0]}, &tea.Position{X: boxMargin + 2 + cursor.X, Y: 1}
+	case secret:
+		lines, s.cursor = []string{accent("› ") + faint("(not shown)")}, &tea.Position{X: boxMargin + 2, Y: 1}
+	}
+	fixed, room := len(lines), max(1, min(d.height, height-2-len(lines)))
+	s.itemsFrom, s.firstItem = 1+fixed, d.chosen/room*room
+	for i := s.firstItem; i < min(len(d.items), s.firstItem+room); i++ {
+		lines = append(lines, m.drawItem(d.items[i], inner, i == d.chosen))
+	}
+	if note := cmp.Or(m.ruler.cut(m.completion.view(), inner), d.note); len(d.items) == 0 && note != "" {
+		lines = append(lines, m.ruler.wrap(note, inner)...)
+	}
+	title := bold(d.title)
+	if len(d.items) > room {
+		title += faint(fmt.Sprintf(" %d of %d", d.chosen+1, len(d.items)))
+	} else if d.title == "" {
+		title = ""
+	}
+	s.lines = m.ruler.box(title, padded(lines, min(height-2, max(len(lines), fixed+d.height))), width, accent)
+	return s
+}

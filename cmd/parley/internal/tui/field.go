@@ -1,0 +1,100 @@
+package tui
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/safe"
+)
+
+// fieldRow is a row of a field: the bytes from begin to end of its text.
+type fieldRow struct{ begin, end int }
+
+// nextTyped is next for a text as it was typed or pasted, which is not safe yet.
+func (r ruler) nextTyped(text string) (shown string, size, width int) {
+	if c, size := utf8.DecodeRuneInString(text); c != '\t' && !safe.Harmless(c) {
+		return safe.Escape(c), size, len(safe.Escape(c))
+	}
+	return r.next(text)
+}
+
+// fieldRows wraps a field, and says which row has the cursor. One column is left free for the cursor.
+func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor int) {
+	begin := 0
+	for line := range strings.SplitSeq(f.Text(), "\n") {
+		for more := true; more; more = line != "" {
+			size := rowEnd(line, width-1, r.nextTyped)
+			if begin <= f.Pos() {
+				cursor = len(rows)
+			}
+			rows = append(rows, fieldRow{begin, begin + size})
+			begin, line = begin+size, line[size:]
+		}
+		begin++
+	}
+	return rows, cursor
+}
+
+// drawField gives at most height rows around the cursor, and the cursor's place in them.
+func (r ruler) drawField(f *editor.Field, width, height int) (lines []string, cursor tea.Position) {
+	rows, at := r.fieldRows(f, width)
+	first := max(0, at-height+1)
+	for _, row := range rows[first:min(len(rows), first+height)] {
+		lines = append(lines, safe.Text(f.Text()[row.begin:row.end]))
+	}
+	return lines, tea.Position{X: min(width, r.width(safe.Text(f.Text()[rows[at].begin:f.Pos()]))), Y: at - first}
+}
+
+// moveInField moves the cursor a row up or down, and reports whether there is such a row.
+func (r ruler) moveInField(f *editor.Field, width, step int) bool {
+	rows, at := r.fieldRows(f, width)
+	if at+step < 0 || at+step >= len(rows) {
+		return false
+	}
+	to, column := rows[at+step], r.width(safe.Text(f.Text()[rows[at].begin:f.Pos()]))
+	wrapped := to.end < len(f.Text()) && f.Text()[to.end] != '\n' // then its end is the next row's beginning
+	pos := to.begin
+	for column > 0 && pos < to.end {
+		_, size, w := r.nextTyped(f.Text()[pos:to.end])
+		if wrapped && pos+size == to.end {
+			break
+		}
+		pos, column = pos+size, column-w
+	}
+	f.MoveTo(pos)
+	return true
+}
+
+func typeInto(f *editor.Field, k tea.KeyPressMsg) {
+	if k.Text != "" {
+		f.Insert(k.Text)
+	} else {
+		f.Press(k.String())
+	}
+}
+
+// mostPasted is far more than a message takes. It keeps a paste by mistake from slowing each key.
+const mostPasted = 256 << 10
+
+func (m *model) paste(text string) {
+	text = cleanLines(text)
+	switch d := m.dialog(); {
+	case len(text) > mostPasted:
+		m.print("That is too long to paste. Ctrl+O sends a file.")
+	case d == nil:
+		m.active.selected = 0
+		m.draft().Insert(text)
+	case d.kind == entry || d.kind == secret:
+		d.field.Insert(strings.ReplaceAll(text, "\n", " "))
+		d.refresh()
+	}
+}
+
+// cleanLines gives a text plain line ends, and none behind the last line.
+func cleanLines(text string) string {
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	return strings.ToValidUTF8(strings.TrimRight(text, "\n"), "\ufffd")
+}

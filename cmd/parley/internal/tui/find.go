@@ -1,0 +1,160 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/replica"
+	"parley/internal/accountname"
+)
+
+// How many rows the lists have.
+const (
+	shortList = 8
+	longList  = 16
+)
+
+// destination is what Ctrl+K can go to.
+type destination struct {
+	item
+	name, about string // without case and accents
+}
+
+// askWhereTo offers the account's conversations at once, and other rooms and people when they have come.
+func (m *model) askWhereTo() {
+	all := m.destinations()
+	d := &dialog{title: "Go to", height: shortList, note: "Nothing matches. Enter tries the name; ada,bob is a group."}
+	d.filter = func(text string) []item { return matching(all, text) }
+	d.entered = func(text string) {
+		m.close(d)
+		m.openNamed(format.Bare(strings.ReplaceAll(text, " ", "")), m.open)
+	}
+	m.push(d)
+	m.loadDirectory(func() {
+		all = m.destinations()
+		if len(d.items) == 0 { // else the choice could change just before Enter
+			d.refresh()
+		}
+	})
+}
+
+func (m *model) loadDirectory(then func()) {
+	ask(m, m.backend.directory, func(list []listed, _ error) { // the conversations are of use without it
+		if len(list) > 0 {
+			m.list.directory = list
+			then()
+		}
+	})
+}
+
+func (m *model) destinations() (all []destination) {
+	about := map[string]string{}
+	for _, l := range m.list.directory {
+		about[l.name] = l.about
+	}
+	add := func(name, right string, choose func()) {
+		label, text := m.label(name), oneLine(about[name])
+		d := destination{item{label, right, choose}, searchable(label), searchable(text)}
+		if text != "" {
+			d.left += "  " + faint(text)
+		}
+		all = append(all, d)
+		delete(about, name)
+	}
+	mine := slices.DeleteFunc(slices.Clone(m.list.all), func(c *conversation) bool { return !c.Member })
+	slices.SortStableFunc(mine, func(a, b *conversation) int {
+		return cmp.Or(m.urgency(b)-m.urgency(a), cmp.Compare(b.LastIndex, a.LastIndex))
+	})
+	for _, c := range mine {
+		add(c.FullName(), m.badge(c), func() { m.open(c) })
+	}
+	for _, l := range m.list.directory {
+		if _, other := about[l.name]; other {
+			add(l.name, "", func() { m.openNamed(l.name, m.open) })
+		}
+	}
+	return all
+}
+
+func searchable(text string) string {
+	if !safe.PlainASCII(text) {
+		text = accountname.Plain(text)
+	}
+	return strings.ToLower(strings.ReplaceAll(text, ", ", ","))
+}
+
+// matching puts the name itself first, then those that begin with the text, and then those that have it.
+func matching(all []destination, typed string) []item {
+	typed = searchable(strings.TrimSpace(typed))
+	text := strings.TrimLeft(typed, "#@")
+	var exact, begins, has, described []item
+	for _, d := range all {
+		switch name, isRoom := strings.CutPrefix(d.name, "#"); {
+		case strings.HasPrefix(typed, "#") && !isRoom, strings.HasPrefix(typed, "@") && isRoom:
+		case name == text:
+			exact = append(exact, d.item)
+		case strings.Contains(text, ","): // a larger group is not what is meant
+		case strings.HasPrefix(name, text):
+			begins = append(begins, d.item)
+		case strings.Contains(name, text):
+			has = append(has, d.item)
+		case strings.Contains(d.about, text):
+			described = append(described, d.item)
+		}
+	}
+	return slices.Concat(exact, begins, has, described)
+}
+
+func (m *model) askForSearch() {
+	d := &dialog{title: "Search", completesAs: `\search `}
+	d.filter = func(string) []item {
+		d.note = faint(`Words, "a phrase", from:@ada, in:#ops or after:monday, then Enter`)
+		return nil
+	}
+	d.entered = func(text string) {
+		m.fill(d, false, "Nothing found.", func() ([]event.Event, error) { return m.backend.search(text) })
+	}
+	m.push(d)
+}
+
+func (m *model) showMentions() { m.showList("Mentions", "Nobody has mentioned you.", replica.Mentions) }
+
+func (m *model) showThreads() {
+	m.showList("Threads", "You follow no threads.", replica.FollowedThreads)
+}
+
+func (m *model) showList(title, empty string, kind replica.ListKind) {
+	d := &dialog{kind: choice, title: title}
+	m.push(d)
+	m.fill(d, kind == replica.FollowedThreads, empty, func() ([]event.Event, error) { return m.backend.list(kind) })
+}
+
+// fill gives a dialog messages to choose from.
+func (m *model) fill(d *dialog, threads bool, empty string, request func() ([]event.Event, error)) {
+	d.note = faint("Loading…")
+	text := d.field.Text()
+	ask(m, request, func(hits []event.Event, err error) {
+		if d.field.Text() != text {
+			return
+		}
+		d.items, d.chosen, d.note, d.height = nil, 0, empty, min(len(hits), longList)
+		if err != nil {
+			d.note = safe.Text(problem.From(err).Text)
+		}
+		for _, e := range hits {
+			left := bold(m.ruler.fit(m.label(e.Peer()), 13)) + " " + m.quote(e.AsQuote())
+			right := faint(m.timeOf(e.Date).Format("2 Jan"))
+			if cluster.HasNews(&e) {
+				right = urgent(fmt.Sprintf("%d new", e.Activity.Unread))
+			}
+			d.items = append(d.items, item{left, right, func() { m.openMessage(e, threads) }})
+		}
+	})
+}

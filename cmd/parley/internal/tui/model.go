@@ -1,0 +1,200 @@
+package tui
+
+import (
+	"slices"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/render"
+)
+
+// model is the state of the screen. Update first takes a message, and then calls settle, which asks for whatever is
+// missing. So no handler has to remember to load, lay out or mark anything.
+type model struct {
+	backend backend
+	paint   render.Painter
+	ruler   ruler
+	now     time.Time // of the last tick
+	cmds    []tea.Cmd // of this Update
+	history int       // counts restores. An answer from an earlier history is dropped
+
+	width, height int
+	layout        layout
+	blurred       bool // the terminal has reported that it has no focus
+
+	list   conversationList
+	first  string  // the conversation that was named on the command line
+	main   *pane   // never nil. Its conversation has no name until one is open
+	thread *pane   // nil, or a thread of main's conversation
+	active *pane   // main or thread: the one that gets the keys
+	recent []*pane // of conversations, the last visited first. They follow the feed
+
+	drafts     map[place]*draft
+	outgoing   []*outgoing
+	completion completion
+	typists    []typist
+	typedAt    time.Time // when the others were last told that this account types
+	marks      readMarks
+
+	dialogs []*dialog // the last one is shown, and gets the keys
+	output  output
+	state   linemode.State
+}
+
+// tick comes once a second.
+type tick time.Time
+
+// answer carries the result of a request back to the model's goroutine.
+type answer func()
+
+func newModel(b backend, me, first string, now time.Time) *model {
+	m := &model{backend: b, first: first, now: now, drafts: map[place]*draft{}, marks: newReadMarks()}
+	m.paint = newPainter(func(string) string { return "" })
+	m.paint.Me = me
+	m.main = &pane{place: place{in: &conversation{}}}
+	m.active = m.main
+	m.list.stale.all = true
+	return m
+}
+
+// ask makes a request on another goroutine, which must not touch the model. then runs in a later Update.
+func ask[T any](m *model, request func() (T, error), then func(T, error)) {
+	history := m.history
+	m.cmds = append(m.cmds, func() tea.Msg {
+		result, err := request()
+		return answer(func() {
+			if m.history == history {
+				then(result, err)
+			}
+		})
+	})
+}
+
+// do is ask for a command. Its outcome matters also after a restore.
+func (m *model) do(request func() error, then func(error)) {
+	m.cmds = append(m.cmds, func() tea.Msg {
+		err := request()
+		return answer(func() { then(err) })
+	})
+}
+
+func (m *model) Init() tea.Cmd { return nil }
+
+func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	m.cmds = nil
+	m.fromTerminal(msg)
+	m.fromBackend(msg)
+	m.settle()
+	return m, tea.Batch(m.cmds...)
+}
+
+func (m *model) fromTerminal(msg tea.Msg) {
+	switch msg := msg.(type) {
+	case tea.WindowSizeMsg:
+		m.width, m.height = msg.Width, msg.Height
+	case tea.ModeReportMsg:
+		// Bubble Tea turns the mode on after the same answers.
+		if msg.Mode == ansi.ModeUnicodeCore && (msg.Value.IsSet() || msg.Value == ansi.ModeReset) {
+			m.ruler = ruler{ansi.GraphemeWidth}
+		}
+	case tea.FocusMsg:
+		m.blurred = false
+	case tea.BlurMsg:
+		m.blurred = true
+	case tea.KeyPressMsg:
+		m.press(msg)
+	case tea.PasteMsg:
+		m.paste(msg.Content)
+	case tea.MouseClickMsg:
+		m.click(msg.Mouse())
+	case tea.MouseWheelMsg:
+		m.wheel(msg.Mouse())
+	}
+}
+
+func (m *model) fromBackend(msg tea.Msg) {
+	switch msg := msg.(type) {
+	case answer:
+		msg()
+	case tick:
+		m.tick(time.Time(msg))
+	case linemode.Received:
+		m.received(msg)
+	case linemode.Sending:
+		m.outgoing = append(m.outgoing, &outgoing{id: msg.ID, Send: msg.Send})
+	case linemode.Answered:
+		m.answered(msg)
+	case linemode.Printed:
+		m.printed(msg)
+	case linemode.State:
+		m.state = msg
+	case linemode.Alert:
+		m.cmds = append(m.cmds, tea.Raw(string(msg)))
+	case linemode.Attached:
+		m.loadDirectory(func() {})
+		m.reloadAll()
+	case linemode.Restored:
+		m.restored()
+	}
+}
+
+func (m *model) tick(now time.Time) {
+	m.now = now
+	m.list.requests.begun, m.marks.requests.begun = 0, 0
+	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return now.After(t.until) })
+	if m.output.brief && now.Sub(m.output.since) > briefLasts {
+		m.output = output{}
+	}
+}
+
+func (m *model) settle() {
+	m.arrange()
+	for _, p := range m.layout.panes {
+		m.layOutRows(p)
+		m.load(p)
+		m.noteShown(p)
+	}
+	m.sendMarks()
+	m.refreshList()
+	m.suggest()
+}
+
+// throttle lets one request run at a time, and only a few in a second, however busy the rooms are.
+type throttle struct {
+	running bool
+	begun   int // since the last tick
+}
+
+const requestsPerTick = 5
+
+func (t *throttle) begin() bool {
+	if t.running || t.begun >= requestsPerTick {
+		return false
+	}
+	t.running = true
+	t.begun++
+	return true
+}
+
+// leave asks first if something would be lost.
+func (m *model) leave() {
+	quit := func() { m.cmds = append(m.cmds, tea.Quit) }
+	drafts := 0
+	for _, d := range m.drafts {
+		if d.Text() != "" {
+			drafts++
+		}
+	}
+	switch {
+	case m.state.Transfer:
+		m.confirm("A file is on its way. Leave?", quit)
+	case drafts > 0:
+		m.confirm("Leave, and discard "+format.Count(drafts, "draft")+"?", quit)
+	default:
+		quit()
+	}
+}

@@ -1,0 +1,110 @@
+package tui
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+)
+
+// output is what commands have printed. It takes no keys from the field, because it can come at any time.
+type output struct {
+	lines []string
+	brief bool // one line, which stands in the status line for a while if it fits there
+	since time.Time
+
+	rows   []string // lines, wrapped for width
+	width  int
+	offset int
+	hidden int // how many rows did not fit
+}
+
+const briefLasts = 6 * time.Second
+
+// print adds safe lines, which stay until Esc or the next command.
+func (m *model) print(lines ...string) {
+	if m.output.brief {
+		m.output = output{}
+	}
+	m.output.lines, m.output.rows = append(m.output.lines, lines...), nil
+}
+
+// brief tells of something that went as expected.
+func (m *model) brief(line string) {
+	const serverColumns = 16
+	m.print(line)
+	fits := m.ruler.width(line) <= m.width-serverColumns && !strings.Contains(line, "\n")
+	m.output.brief, m.output.since = fits && len(m.output.lines) == 1 && m.state.Trouble == "", m.now
+}
+
+// fail tells of an error, if there is one.
+func (m *model) fail(err error) {
+	if err != nil {
+		p := problem.From(err)
+		m.print(strings.TrimSpace(safe.Text(p.Text) + "\n" + safe.Text(p.Hint)))
+	}
+}
+
+func (m *model) printed(p linemode.Printed) {
+	// A late result must not change where the person's next words go.
+	waits := p.Ends != nil && p.Ends.Place == m.active.forShell() && m.draft().Text() == "" && m.dialog() == nil
+	switch {
+	case p.Moves != nil && waits:
+		m.output = output{}
+		m.openNamed(p.Moves.Name, func(c *conversation) {
+			m.open(c)
+			if p.Moves.Root != 0 {
+				m.openThread(p.Moves.Root, nil)
+			}
+		})
+	case p.Ends != nil && !p.Failed && len(p.Lines) == 1:
+		m.brief(p.Lines[0])
+	case len(p.Lines) > 0:
+		m.print(p.Lines...)
+	}
+	if p.Prompt != "" {
+		m.askForShell(p)
+	}
+	if p.Ends != nil {
+		m.list.stale.all = true
+	}
+}
+
+// askForShell asks a verb's question.
+func (m *model) askForShell(p linemode.Printed) {
+	d := &dialog{title: strings.TrimSuffix(p.Prompt, ": "), cancelled: m.backend.Interrupt}
+	if m.ruler.width(d.title) > m.width/2 {
+		d.title, d.note = "", d.title
+	}
+	if p.Secret {
+		d.kind = secret
+	}
+	d.entered = func(text string) {
+		m.close(d)
+		m.output = output{}
+		m.backend.Answer(text)
+	}
+	m.push(d)
+}
+
+// drawOutput draws at most height rows.
+func (m *model) drawOutput(width, height int) []string {
+	o := &m.output
+	if len(o.lines) == 0 || o.brief || height < 3 {
+		o.hidden = 0
+		return nil
+	}
+	if o.rows == nil || o.width != width {
+		o.rows, o.width = m.ruler.wrap(strings.Join(o.lines, "\n"), width-2*boxMargin), width
+	}
+	o.hidden = max(0, len(o.rows)-(height-2))
+	o.offset = max(0, min(o.offset, o.hidden))
+	title := "Esc closes"
+	if o.hidden > 0 {
+		title += fmt.Sprintf(" · PgUp and PgDn scroll · %d more", o.hidden-o.offset)
+	}
+	return m.ruler.box(faint(title), o.rows[o.offset:o.offset+len(o.rows)-o.hidden], width, faint)
+}

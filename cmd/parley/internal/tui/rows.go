@@ -1,0 +1,260 @@
+package tui
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+)
+
+// message is a message with the rows that it was last drawn as.
+type message struct {
+	event.Event
+	rows  []row
+	shape shape // of rows
+}
+
+// shape is all that the rows of a message depend on, beside the message.
+type shape struct {
+	ruler    ruler
+	width    int
+	heading  bool
+	inThread bool
+}
+
+// row is one line of a pane. The rows of a pane are sorted by seq.
+type row struct {
+	text string
+	seq  uint64 // the message that it belongs to or stands before; 0 above all, and belowAll below
+	kind rowKind
+}
+
+const belowAll = math.MaxInt64
+
+type rowKind uint8
+
+const (
+	betweenRow rowKind = iota // no part of a message
+	textRow
+	mentionRow
+	repliesRow // a click opens the thread
+)
+
+const (
+	sameBreath  = 5 * time.Minute // messages of one author that are closer share a heading
+	roomyHeight = 30              // from this height on, an empty row stands before each heading
+	indent      = "  "            // no text begins where headings do, so none can pose as one
+)
+
+func (m *model) layOutRows(p *pane) {
+	p.rows = p.rows[:0]
+	if text := m.beginning(p); text != "" {
+		for _, line := range m.ruler.wrap(m.beginning(p), p.width-2) {
+			p.rows = append(p.rows, row{text: faint(line)})
+		}
+	}
+	previous, awaitsNew := &message{}, p.hasNew
+	for _, msg := range p.messages {
+		isNew := awaitsNew && msg.Seq > p.newAfter && !msg.Own()
+		awaitsNew = awaitsNew && !isNew
+		m.addMessage(p, previous, msg, isNew)
+		previous = msg
+	}
+	for _, o := range m.outgoingIn(p) {
+		for _, line := range m.outgoingLines(o, p.width-2) {
+			p.rows = append(p.rows, row{text: line, seq: belowAll})
+		}
+	}
+	p.placeView()
+}
+
+// beginning is what stands above the messages.
+func (m *model) beginning(p *pane) string {
+	switch {
+	case p.failure != nil:
+		return safe.Text(problem.From(p.failure).Text)
+	case p.in.Name == "" && m.list.loaded:
+		return "Ctrl+K finds people and rooms."
+	case !p.loaded || p.hasOlder:
+		return "Loading…"
+	case len(p.notes) > 0:
+		return strings.Join(p.notes, "\n")
+	case p.root != 0:
+		return ""
+	case len(p.messages) == 0:
+		return "No messages yet."
+	}
+	return "There are no earlier messages."
+}
+
+func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
+	between := m.dividerAbove(p, previous, msg, isNew)
+	continues := between == "" && previous.Notice == msg.Notice &&
+		(msg.Notice || previous.Author() == msg.Author() && msg.Date-previous.Date < sameBreath.Milliseconds())
+	if !continues && m.height >= roomyHeight {
+		p.rows = append(p.rows, row{seq: msg.Seq})
+	}
+	if between != "" {
+		p.rows = append(p.rows, row{text: between, seq: msg.Seq})
+	}
+	if s := (shape{m.ruler, p.width - 2, !continues, p.root != 0}); msg.rows == nil || msg.shape != s {
+		msg.rows, msg.shape = m.draw(&msg.Event, s), s
+	}
+	p.rows = append(p.rows, msg.rows...)
+}
+
+// dividerAbove is the line for a day, for what is new, or for the replies of a thread. Most messages have none.
+func (m *model) dividerAbove(p *pane, previous, msg *message, isNew bool) string {
+	at, width := m.timeOf(msg.Date), p.width-2
+	switch nextDay := !sameDay(m.timeOf(previous.Date), at); {
+	case isNew && nextDay:
+		return urgent(divider(m.day(at)+", new", width))
+	case isNew:
+		return urgent(divider("new", width))
+	case nextDay:
+		return faint(divider(m.day(at), width))
+	case p.root != 0 && previous.Seq == p.root:
+		return faint(divider("replies", width))
+	}
+	return ""
+}
+
+func (m *model) timeOf(ms int64) time.Time { return time.UnixMilli(ms).In(m.now.Location()) }
+
+func sameDay(a, b time.Time) bool { return a.YearDay() == b.YearDay() && a.Year() == b.Year() }
+
+func (m *model) day(t time.Time) string {
+	switch {
+	case sameDay(t, m.now):
+		return "Today"
+	case sameDay(t, m.now.AddDate(0, 0, -1)):
+		return "Yesterday"
+	case t.Year() == m.now.Year():
+		return t.Format("Monday, 2 January")
+	}
+	return t.Format("Monday, 2 January 2006")
+}
+
+func divider(label string, width int) string {
+	rest := max(0, width-len(label)-2)
+	return strings.Repeat("─", rest/2) + " " + label + " " + strings.Repeat("─", rest-rest/2)
+}
+
+func (m *model) draw(e *event.Event, s shape) (rows []row) {
+	add := func(kind rowKind, text string) {
+		for _, line := range m.ruler.wrap(text, s.width-len(indent)) {
+			rows = append(rows, row{indent + line, e.Seq, kind})
+		}
+	}
+	kind := textRow
+	if e.Mention {
+		kind = mentionRow
+	}
+	if s.heading && !e.Notice {
+		rows = append(rows, row{m.heading(e, s.width), e.Seq, kind})
+	}
+	if e.ReplyTo != 0 && !e.Unsent() && (!s.inThread || e.Root() == 0) {
+		add(kind, faint(m.ruler.cut("↳ "+m.quote(e.Quote), s.width-len(indent))))
+	}
+	add(kind, m.body(e))
+	if a := e.Activity; a != nil && !e.Unsent() && (len(a.Reactions) > 0 || a.PinnedBy != "") {
+		add(kind, reactions(a))
+	}
+	if a := e.Activity; a != nil && a.Replies > 0 && !s.inThread {
+		add(repliesRow, m.ruler.cut(replies(a), s.width-len(indent)))
+	}
+	return rows
+}
+
+// heading drops a display name that does not fit. Anybody can take any, so the account's name must stay.
+func (m *model) heading(e *event.Event, width int) string {
+	clock := "  " + faint(m.timeOf(e.Date).Format("15:04"))
+	if line := throughout(boldOn, m.paint.Author(e)) + clock; m.ruler.width(line) <= width {
+		return line
+	}
+	short := *e
+	short.DisplayName = ""
+	return bold(m.paint.Author(&short)) + clock
+}
+
+func (m *model) quote(q *event.Quote) string {
+	switch {
+	case q == nil:
+		return "an earlier message"
+	case q.Body == "":
+		return oneLine(q.From) + ": (" + render.Fate(q) + ")"
+	}
+	return oneLine(q.From) + ": " + oneLine(m.paint.Excerpt(q.Body))
+}
+
+func (m *model) body(e *event.Event) string {
+	switch {
+	case e.Unsent():
+		return faint("(" + render.Fate(e.AsQuote()) + ")")
+	case e.Notice:
+		return faint("· " + oneLine(e.Author()+" "+e.Body))
+	}
+	var lines []string
+	if text, _ := event.CutFiles(e.Body, e.Files); text != "" {
+		lines = append(lines, m.formatted(text))
+	}
+	for _, f := range e.Files {
+		lines = append(lines, accent("↓ "+render.FileName(f))+" "+faint(render.FileSize(f)))
+	}
+	if e.Edited && e.Body != chat.ReplacedBody {
+		return strings.Join(lines, "\n") + " " + faint("(edited)")
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (m *model) formatted(text string) string {
+	return strings.TrimPrefix(strings.ReplaceAll(m.paint.Text(text), safe.Continuation, "\n"), "\n")
+}
+
+// reactions puts one's own in brackets. A space that does not break keeps each with its count.
+func reactions(a *chat.Activity) string {
+	var parts []string
+	for _, r := range a.Reactions {
+		part := fmt.Sprintf("%s\u00a0%d", oneLine(r.Emoji), r.Count)
+		if r.Mine {
+			part = accent("[" + part + "]")
+		}
+		parts = append(parts, part)
+	}
+	if a.PinnedBy != "" {
+		parts = append(parts, faint("pinned by "+oneLine(a.PinnedBy)))
+	}
+	return strings.Join(parts, "  ")
+}
+
+func replies(a *chat.Activity) string {
+	text := accent(fmt.Sprintf("%d replies", a.Replies))
+	if a.Replies == 1 {
+		text = accent("1 reply")
+	}
+	if a.Unread > 0 {
+		text += " " + urgent(fmt.Sprintf("(%d new)", a.Unread))
+	}
+	return text + " " + faint(oneLine(strings.Join(a.Repliers, ", ")))
+}
+
+func (m *model) outgoingLines(o *outgoing, width int) (lines []string) {
+	if m.height >= roomyHeight {
+		lines = append(lines, "")
+	}
+	state := "pending"
+	if o.seq != 0 {
+		state = "sent"
+	}
+	lines = append(lines, bold(m.paint.Name(m.paint.Me))+"  "+faint(state))
+	for _, line := range m.ruler.wrap(m.formatted(o.Body), width-len(indent)) {
+		lines = append(lines, indent+line)
+	}
+	return lines
+}

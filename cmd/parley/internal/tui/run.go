@@ -1,0 +1,118 @@
+// Package tui is parley tui, the client that fills the terminal. It is only a view: line mode's shell reads the feed,
+// keeps the outbox and does the verbs (linemode.Screen), and the servers count what is unread.
+//
+// Begin with model.go. The model does no I/O and reads no clock, so tests give it a backend in memory.
+package tui
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/colorprofile"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/hideterm"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+)
+
+func init() { hideterm.Restore() }
+
+// Check refuses a run that cannot fill a screen, or open the conversation first, which may be empty.
+func Check(a *app.App, first string) error {
+	switch _, _, ok := a.Terminal(); {
+	case !ok || a.Settings.JSON || a.Settings.Plain:
+		return &problem.Error{Exit: exit.Usage, Text: "tui needs a terminal, and has no plain or JSON output",
+			Hint: "parley watch prints messages as they arrive"}
+	case !newPainter(a.Getenv).Formats():
+		return &problem.Error{Exit: exit.Usage, Text: "tui needs UTF-8, and the locale has another encoding",
+			Hint: "set LC_ALL=C.UTF-8 if the terminal can show it, or use line mode"}
+	case first != "":
+		return cluster.CheckConversation(first)
+	}
+	return nil
+}
+
+// newPainter always paints. Where colours are not wanted, Bubble Tea takes them out and leaves bold and the like.
+func newPainter(getenv func(string) string) render.Painter {
+	return render.NewPainter("always", true, getenv).ForPeople()
+}
+
+// Run shows the conversations of a profile that is logged in, until the person leaves.
+func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.Verbs, jobs Jobs) error {
+	screen, err := linemode.OpenScreen(ctx, s, verbs)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	colours := colorprofile.ASCII
+	if s.Painter().HasColours() {
+		colours = colorprofile.ANSI // the terminal's own palette suits its background, light or dark
+	}
+	m := newModel(servers{screen, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
+	t := newTerminal(m, screen.Leave, tea.WithInput(s.Stdin), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
+	context.AfterFunc(ctx, t.quit) // the shell may be waiting for a server
+	err = screen.Run(t)
+	if errors.Is(t.err, tea.ErrProgramPanic) {
+		return &problem.Error{Exit: exit.Bug, Text: "the screen has crashed", Hint: "this is a bug; the outbox is kept"}
+	}
+	if ctx.Err() != nil { // after a hangup, the terminal's errors are no news
+		return err
+	}
+	return cmp.Or(err, t.err)
+}
+
+// terminal runs a model in Bubble Tea. It is a linemode.View.
+type terminal struct {
+	model   *model
+	program *tea.Program
+	ended   func()
+	running sync.WaitGroup
+	err     error // of the program; valid after Close
+}
+
+// framesPerSecond bounds how long a key waits for its frame. Nothing is drawn while nothing changes.
+const framesPerSecond = 120
+
+func newTerminal(m *model, ended func(), options ...tea.ProgramOption) *terminal {
+	options = append(options, tea.WithoutSignalHandler(), tea.WithFPS(framesPerSecond))
+	return &terminal{model: m, program: tea.NewProgram(m, options...), ended: ended}
+}
+
+func (t *terminal) Open() {
+	done := make(chan struct{})
+	t.running.Go(func() {
+		_, t.err = t.program.Run()
+		close(done)
+		t.ended()
+	})
+	t.running.Go(func() {
+		for seconds := time.Tick(time.Second); ; {
+			select {
+			case <-seconds:
+				t.Tell(tick(time.Now()))
+			case <-done:
+				return
+			}
+		}
+	})
+}
+
+func (t *terminal) Tell(news any) { t.program.Send(news) }
+
+func (t *terminal) quit() { t.Tell(tea.QuitMsg{}) }
+
+func (t *terminal) Close() (event.ReadMarks, event.ThreadMarks) {
+	t.quit()
+	t.running.Wait()
+	return t.model.marks.conversations, t.model.marks.threads
+}

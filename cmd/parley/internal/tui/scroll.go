@@ -1,0 +1,64 @@
+package tui
+
+import (
+	"cmp"
+	"slices"
+)
+
+// rowOf is the first row of the first message whose number is at least seq.
+func (p *pane) rowOf(seq uint64) int {
+	i, _ := slices.BinarySearchFunc(p.rows, seq, func(r row, seq uint64) int { return cmp.Compare(r.seq, seq) })
+	return i
+}
+
+func (p *pane) lastOffset() int { return max(0, len(p.rows)-p.height) }
+
+// inView gives the rows on the screen.
+func (p *pane) inView() []row { return p.rows[p.offset:min(len(p.rows), p.offset+p.height)] }
+
+// scrollTo puts a row at the top. At the end the pane follows again.
+func (p *pane) scrollTo(offset int) {
+	p.offset = max(0, min(offset, p.lastOffset()))
+	switch {
+	case len(p.messages) == 0:
+	case p.offset == p.lastOffset() && !p.hasNewer():
+		p.top, p.arrivedAt = position{}, p.through
+	default:
+		seq := min(max(p.rows[p.offset].seq, p.messages[0].Seq), p.messages[len(p.messages)-1].Seq)
+		p.top = position{seq, p.offset - p.rowOf(seq)}
+	}
+}
+
+// scroll ends the selection, so that no key acts on a message out of sight.
+func (p *pane) scroll(rows int) {
+	p.selected, p.skips = 0, false
+	p.scrollTo(p.offset + rows)
+}
+
+// placeView finds the offset in rows that were laid out anew.
+func (p *pane) placeView() {
+	p.offset = p.lastOffset()
+	switch unread := p.firstUnread(); {
+	case p.top.seq != 0:
+		p.scrollTo(p.rowOf(p.top.seq) + p.top.row)
+	case unread > p.arrivedAt && !p.skips && p.rowOf(unread) < p.offset:
+		p.scrollTo(p.rowOf(unread)) // what nobody has seen does not scroll away by itself
+	}
+	if _, found := p.index(p.selected); found {
+		p.scrollTo(min(p.rowOf(p.selected), max(p.offset, p.rowOf(p.selected+1)-p.height)))
+	}
+}
+
+// moveSelection selects the message above or below. Below the last one is the field.
+func (p *pane) moveSelection(step int) {
+	i, _ := p.index(p.selected)
+	if view := p.inView(); p.selected == 0 && len(view) > 0 {
+		i, _ = p.index(view[len(view)-1].seq + 1)
+	}
+	switch i += step; {
+	case i >= 0 && i < len(p.messages):
+		p.selected = p.messages[i].Seq
+	case i >= len(p.messages) && !p.hasNewer():
+		p.selected = 0
+	}
+}

@@ -1,0 +1,116 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+)
+
+// selection is the selected message, or nil.
+func (m *model) selection() *event.Event {
+	if i, found := m.active.index(m.active.selected); found {
+		return &m.active.messages[i].Event
+	}
+	return nil
+}
+
+func (m *model) replyInThread(e event.Event) {
+	m.active.selected = 0
+	switch {
+	case m.active.root != 0:
+	case e.Root() != 0:
+		m.openThread(e.Root(), nil)
+	default:
+		m.openThread(e.Seq, e.Activity)
+	}
+}
+
+// replyWithQuote only returns to the field in a thread, whose replies have no quotes.
+func (m *model) replyWithQuote(e event.Event) {
+	d := m.draft()
+	d.cancel()
+	m.active.selected = 0
+	if m.active.root == 0 {
+		d.about = &e
+	}
+}
+
+func (m *model) edit(e event.Event) {
+	d := m.draft()
+	d.cancel()
+	d.about, d.editing, d.before, m.active.selected = &e, true, d.Text(), 0
+	text, _ := event.CutFiles(e.Body, e.Files)
+	d.Set(text)
+}
+
+func (m *model) takeBack(e event.Event) {
+	in := m.main.in.FullName()
+	m.confirm("Take this message back? That cannot be undone.", func() {
+		m.active.selected = 0
+		m.do(func() error { return m.backend.revise(in, e.Seq, "") }, m.fail)
+	})
+}
+
+// copyText asks the terminal, so it also works through ssh. The text may be pasted into one, so it is made safe.
+func (m *model) copyText(e event.Event) {
+	text, _ := event.CutFiles(e.Body, e.Files)
+	m.cmds = append(m.cmds, tea.SetClipboard(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n")))
+	m.brief("Copied, if the terminal allows it.")
+}
+
+func (m *model) saveFiles(e event.Event) { m.command(fmt.Sprint(`\download `, e.Seq)) }
+
+func (m *model) togglePin(e event.Event) {
+	verb := `\pin `
+	if e.Activity != nil && e.Activity.PinnedBy != "" {
+		verb = `\unpin `
+	}
+	m.command(fmt.Sprint(verb, e.Seq))
+}
+
+// askForReaction offers the message's own reactions first. Choosing one that the account has given removes it.
+func (m *model) askForReaction(e event.Event) {
+	in, given := m.main.in.FullName(), cmp.Or(e.Activity, &chat.Activity{}).Reactions
+	offer := func(emoji, words string) item {
+		mine := slices.ContainsFunc(given, func(r chat.Reaction) bool { return r.Mine && r.Emoji == emoji })
+		it := item{left: oneLine(emoji) + "  " + oneLine(words), choose: func() {
+			m.active.selected = 0
+			m.do(func() error { return m.backend.react(in, e.Seq, emoji, mine) }, m.fail)
+		}}
+		if mine {
+			it.right = faint("remove")
+		}
+		return it
+	}
+	filter := func(text string) (items []item) {
+		text = strings.ToLower(strings.Trim(text, ": "))
+		for _, r := range given {
+			if text == "" {
+				items = append(items, offer(r.Emoji, strings.Join(r.Names, ", ")))
+			}
+		}
+		for _, name := range emojiNames(text) {
+			items = append(items, offer(render.Emoji(name), name))
+		}
+		return items
+	}
+	m.push(&dialog{title: "React", height: shortList, note: "No emoji has that name.", filter: filter})
+}
+
+func emojiNames(typed string) []string {
+	switch {
+	case typed == "":
+		return []string{"+1", "heart", "joy", "tada", "eyes", "white_check_mark", "pray"}
+	case !safe.PlainASCII(typed): // the emoji itself
+		return []string{typed}
+	}
+	return render.EmojiNames(typed)
+}

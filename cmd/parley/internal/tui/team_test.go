@@ -1,0 +1,283 @@
+package tui
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/linemode"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// team is a backend in memory, with ada's screen. Requests and news wait until a test delivers them.
+type team struct {
+	testing.TB
+	m        *model
+	rooms    []*fakeRoom // the id of each is its index plus one
+	requests []tea.Cmd
+	answers  []tea.Msg
+	feed     []tea.Msg
+	outbox   []linemode.Sending
+	sent     []chat.Send
+	did      []string // the other commands
+	down     bool
+}
+
+type fakeRoom struct {
+	chat.Summary
+	messages []event.Event
+}
+
+var noon = time.Date(2026, 3, 12, 12, 0, 0, 0, time.UTC)
+
+const (
+	general chat.ConversationID = iota + 1
+	ops
+	withBob
+)
+
+const adaUID, otherUID = 101, 102
+
+func newTeam(t testing.TB) *team {
+	w := &team{TB: t}
+	for i, name := range []string{"#general", "#ops", "bob", "ada,bob,cy", "#東京"} {
+		w.rooms = append(w.rooms, &fakeRoom{Summary: chat.Summary{ID: chat.ConversationID(i + 1), Name: name, Member: true}})
+	}
+	w.room(withBob).Partner = otherUID
+	w.m = newModel(w, "ada", "", noon)
+	return w
+}
+
+func (w *team) room(id chat.ConversationID) *fakeRoom { return w.rooms[id-1] }
+
+func (w *team) start(width, height int) *team {
+	w.feed = nil
+	w.tell(tea.WindowSizeMsg{Width: width, Height: height}, linemode.State{Server: "n1"}, linemode.Attached{})
+	return w
+}
+
+func (w *team) post(id chat.ConversationID, author string, e event.Event) uint64 {
+	r := w.room(id)
+	r.Last++
+	e.Kind, e.Conversation, e.Seq, e.Me, e.From = event.KindMessage, id, r.Last, adaUID, otherUID
+	e.Members, e.Names, e.Date = [2]uint64{0, uint64(id)}, [2]string{r.Name, author}, cmp.Or(e.Date, noon.UnixMilli())
+	if author == "ada" {
+		e.From = adaUID
+	}
+	r.messages, w.feed = append(r.messages, e), append(w.feed, linemode.Received{Events: []event.Event{e}})
+	return e.Seq
+}
+
+// chatter has bob say "line N." so many times, where N is the message's number.
+func (w *team) chatter(id chat.ConversationID, n int) {
+	for range n {
+		w.post(id, "bob", event.Event{Body: fmt.Sprintf("line %d.", w.room(id).Last+1)})
+	}
+}
+
+func (w *team) edit(id chat.ConversationID, seq uint64, body string) {
+	e := &w.room(id).messages[seq-1]
+	e.Body, e.Edited = body, true
+	edit := *e
+	edit.Kind = event.KindEdit
+	w.feed = append(w.feed, linemode.Received{Events: []event.Event{edit}})
+}
+
+// commit applies the outbox.
+func (w *team) commit() {
+	for _, c := range w.outbox {
+		room, _ := w.summary(c.To)
+		seq := w.post(room.ID, "ada", event.Event{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
+		w.answers = append(w.answers, linemode.Answered{ID: c.ID, Result: chat.Result{Conversation: room.ID, Seq: seq}})
+	}
+	w.outbox = nil
+}
+
+func (w *team) update(msg tea.Msg) {
+	w.m.Update(msg)
+	w.requests = append(w.requests, w.m.cmds...)
+}
+
+func take[T any](list *[]T, i int) T {
+	x := (*list)[i]
+	*list = slices.Delete(*list, i, i+1)
+	return x
+}
+
+func (w *team) drain() {
+	for range 10000 {
+		switch {
+		case len(w.feed) > 0:
+			w.update(take(&w.feed, 0))
+		case len(w.answers) > 0:
+			w.update(take(&w.answers, 0))
+		case len(w.requests) > 0:
+			w.update(take(&w.requests, 0)())
+		default:
+			return
+		}
+	}
+	w.Fatal("the model never stops asking")
+}
+
+// tell delivers messages with all that follows from each, and lets a second pass.
+func (w *team) tell(list ...tea.Msg) {
+	for _, msg := range list {
+		w.update(msg)
+		w.drain()
+	}
+	w.drain()
+	w.update(tick(w.m.now.Add(time.Second)))
+	w.drain()
+}
+
+// keyOf reads ^k, the name of a key, or a text.
+func keyOf(name string) tea.KeyPressMsg {
+	code, named := map[string]rune{"enter": tea.KeyEnter, "esc": tea.KeyEscape, "tab": tea.KeyTab, "up": tea.KeyUp,
+		"down": tea.KeyDown, "pgup": tea.KeyPgUp, "pgdown": tea.KeyPgDown, "end": tea.KeyEnd, "f1": tea.KeyF1,
+		"left": tea.KeyLeft, "backspace": tea.KeyBackspace}[strings.TrimPrefix(name, "alt+")]
+	switch {
+	case strings.HasPrefix(name, "alt+"):
+		return tea.KeyPressMsg{Code: code, Mod: tea.ModAlt}
+	case named:
+		return tea.KeyPressMsg{Code: code}
+	case name[0] == '^':
+		return tea.KeyPressMsg{Code: rune(name[1]), Mod: tea.ModCtrl}
+	}
+	return tea.KeyPressMsg{Code: []rune(name)[0], Text: name}
+}
+
+func (w *team) press(keys string) {
+	for name := range strings.FieldsSeq(keys) {
+		w.tell(keyOf(name))
+	}
+}
+
+func (w *team) screen() string { return ansi.Strip(w.m.View().Content) }
+
+func (w *team) sees(text string, times int) {
+	w.Helper()
+	if got := strings.Count(w.screen(), text); got != times {
+		w.Fatalf("the screen has %q %d times, want %d:\n%s", text, got, times, w.screen())
+	}
+}
+
+func (w *team) Send(c chat.Send) uint64 {
+	w.sent = append(w.sent, c)
+	w.outbox = append(w.outbox, linemode.Sending{ID: uint64(len(w.sent)), Send: c})
+	return uint64(len(w.sent))
+}
+
+func (w *team) note(words ...any) error {
+	w.did = append(w.did, strings.TrimSpace(fmt.Sprintln(words...)))
+	return nil
+}
+
+func (w *team) Do(c linemode.Command)       { w.note(c.Name, c.Root, c.Line) }
+func (w *team) Answer(text string)          { w.note("answer", text) }
+func (w *team) Interrupt()                  { w.note("interrupt") }
+func (w *team) IsVerb(word string) bool     { return word == "send" }
+func (w *team) typing(replica.Typing) error { return nil }
+
+func (w *team) revise(in string, seq uint64, body string) error {
+	return w.note("revise", in, seq, body)
+}
+
+func (w *team) react(in string, seq uint64, emoji string, remove bool) error {
+	return w.note("react", in, seq, emoji, remove)
+}
+
+func (w *team) runEditor(text string, done func(string, error) tea.Msg) tea.Cmd {
+	return func() tea.Msg { return done(text+"\nmore\n", nil) }
+}
+
+func (w *team) Complete(_, line string) []string {
+	if strings.HasSuffix(line, "@b") {
+		return []string{"@bea", "@bob"}
+	}
+	return nil
+}
+
+func (w *team) directory() ([]listed, error) { return []listed{{"bob", "Röbert"}}, nil }
+
+func (w *team) search(string) ([]event.Event, error) { return w.list(replica.Mentions) }
+
+func (w *team) list(replica.ListKind) (hits []event.Event, _ error) {
+	for _, r := range w.rooms {
+		for _, e := range r.messages {
+			if e.Mention {
+				hits = append(hits, e)
+			}
+		}
+	}
+	return hits, nil
+}
+
+func (w *team) summary(name string) (chat.Summary, error) {
+	i := slices.IndexFunc(w.rooms, func(r *fakeRoom) bool { return r.Name == name })
+	if i < 0 {
+		return chat.Summary{}, errors.New("there is no " + name)
+	}
+	s, unread := w.rooms[i].Summary, w.rooms[i].messages[w.rooms[i].Read:]
+	s.Unread = uint64(count(unread, func(e event.Event) bool { return !e.Own() && e.Root() == 0 }))
+	s.Mentions = uint64(count(unread, func(e event.Event) bool { return e.Mention }))
+	return s, nil
+}
+
+func (w *team) overview(due stale) (o overview, _ error) {
+	if w.down {
+		return o, context.DeadlineExceeded
+	}
+	for _, r := range w.rooms {
+		if due.all || slices.Contains(due.ids, r.ID) {
+			s, _ := w.summary(r.Name)
+			o.conversations = append(o.conversations, s)
+		}
+	}
+	return o, nil
+}
+
+// history gives the messages of a conversation or a thread between two numbers.
+func (r *fakeRoom) history(root, after, before uint64) (list []event.Event) {
+	for _, e := range r.messages {
+		if e.Root() == root && e.Seq > after && e.Seq < before {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+func (w *team) page(q replica.History) (cluster.Page, error) {
+	if w.down {
+		return cluster.Page{}, context.DeadlineExceeded
+	}
+	named, _ := w.summary(q.With)
+	r := w.room(cmp.Or(q.Conversation, named.ID))
+	list := r.history(q.Root, q.After, cmp.Or(q.Before, r.Last+1))
+	p := cluster.Page{Messages: list[:min(len(list), q.Limit)], More: len(list) > q.Limit, Last: r.Last}
+	if q.Latest || q.Before != 0 {
+		p.Messages = list[len(list)-len(p.Messages):]
+	}
+	if q.Root != 0 {
+		p.Messages = slices.Insert(p.Messages, 0, r.messages[q.Root-1])
+	}
+	return p, nil
+}
+
+func (w *team) markRead(marks event.ReadMarks, _ event.ThreadMarks) error {
+	for id, seq := range marks {
+		w.room(id).Read = max(w.room(id).Read, seq)
+	}
+	return nil
+}

@@ -1,0 +1,264 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"parley/cmd/parley/internal/format"
+)
+
+// layout says where things stand. The sidebar is on the left. Beside it are the panes, with the output and a dialog
+// below them. The status line and the keys are at the bottom.
+type layout struct {
+	sidebar    int // its width; 0: there is none
+	entries    []item
+	directY    int // where its second section begins
+	currentY   int // its row of the open conversation; 0: out of sight
+	panes      []*pane
+	fields     []sheet // of the panes; empty while a dialog is open
+	paneHeight int
+	output     []string
+	dialog     sheet
+}
+
+func (l *layout) dialogY() int { return l.paneHeight + len(l.output) }
+
+const (
+	minWidth, minHeight = 20, 8
+	onePaneBelow        = 70
+	threePanesFrom      = 110
+	bottomRows          = 2
+	paneFrame           = 2 // the title above the messages, and the row below them
+)
+
+func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }
+
+func (m *model) arrange() {
+	m.layout = layout{}
+	if m.tooSmall() {
+		return
+	}
+	l, height := &m.layout, m.height-bottomRows
+	if m.width >= threePanesFrom || m.width >= onePaneBelow && m.thread == nil {
+		l.sidebar = min(30, max(22, m.width/5))
+		l.entries = m.sidebarEntries(height)
+	}
+	width, forPanes := m.width-l.sidebar, paneFrame+4
+	if d := m.dialog(); d != nil {
+		l.dialog, forPanes = m.drawDialog(d, width, height-paneFrame), paneFrame
+	}
+	l.output = m.drawOutput(width, height-len(l.dialog.lines)-forPanes)
+	l.paneHeight = height - len(l.dialog.lines) - len(l.output)
+	if m.thread == nil || m.width < onePaneBelow {
+		m.placePane(m.active, l.sidebar, width)
+		return
+	}
+	forThread := width * 9 / 20
+	m.placePane(m.main, l.sidebar, width-forThread-1)
+	m.placePane(m.thread, m.width-forThread, forThread)
+}
+
+func (m *model) placePane(p *pane, x, width int) {
+	l := &m.layout
+	p.x, p.width = x, width
+	var field sheet
+	if m.dialog() == nil {
+		field = m.drawDraft(p, max(1, (l.paneHeight-paneFrame-2)/3))
+	}
+	p.height = l.paneHeight - paneFrame - len(field.lines)
+	l.panes, l.fields = append(l.panes, p), append(l.fields, field)
+}
+
+func (m *model) drawDraft(p *pane, height int) sheet {
+	d := m.draftAt(p.place)
+	lines, cursor := m.ruler.drawField(&d.Field, p.width-2*boxMargin, height)
+	if d.Text() == "" {
+		lines[0] = faint(p.placeholder())
+	}
+	title := ""
+	if d.editing {
+		title = bold("Edit your message")
+	} else if d.about != nil {
+		title = bold("Reply to ") + m.quote(d.about.AsQuote())
+	}
+	if p != m.active || p.selected != 0 {
+		return sheet{lines: m.ruler.box(title, lines, p.width, faint)}
+	}
+	cursor.X, cursor.Y = cursor.X+boxMargin, cursor.Y+1
+	return sheet{lines: m.ruler.box(title, lines, p.width, accent), cursor: &cursor}
+}
+
+func (at place) placeholder() string {
+	switch c := at.in; {
+	case c.Name == "":
+		return ""
+	case c.Archived:
+		return "This conversation is archived"
+	case c.canJoin():
+		return "Enter joins " + c.label
+	case at.root != 0:
+		return "Reply in the thread"
+	case c.RepliesOnly:
+		return "Only owners begin messages; reply in a thread"
+	}
+	return "Message " + at.in.label
+}
+
+func (m *model) View() tea.View {
+	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion}
+	if m.tooSmall() {
+		v.Content = m.ruler.cut("Too small", m.width)
+		return v
+	}
+	l := &m.layout
+	lines := m.drawPane(l.panes[0], l.fields[0])
+	if len(l.panes) > 1 {
+		lines = beside(lines, faint("│"), m.drawPane(l.panes[1], l.fields[1]))
+	}
+	lines = slices.Concat(lines, l.output, l.dialog.lines)
+	if l.sidebar > 0 {
+		lines = beside(m.drawSidebar(len(lines)), "", lines)
+	}
+	v.Content, v.Cursor = strings.Join(append(lines, m.statusLine(), m.keyLine()), "\n"), m.cursor()
+	return v
+}
+
+func beside(left []string, edge string, right []string) []string {
+	for i := range left {
+		left[i] += edge + right[i]
+	}
+	return left
+}
+
+// padded cuts or fills a list to n elements.
+func padded[T any](list []T, n int) []T {
+	whole := make([]T, n)
+	copy(whole, list)
+	return whole
+}
+
+func (m *model) cursor() *tea.Cursor {
+	l := &m.layout
+	if at := l.dialog.cursor; at != nil {
+		return tea.NewCursor(l.sidebar+at.X, l.dialogY()+at.Y)
+	}
+	for i, p := range l.panes {
+		if at := l.fields[i].cursor; at != nil {
+			return tea.NewCursor(p.x+at.X, p.height+paneFrame+at.Y)
+		}
+	}
+	return nil
+}
+
+// emptyRows stand above a short conversation, so that it ends at the field. A thread begins at the top.
+func (p *pane) emptyRows() int {
+	if p.root != 0 {
+		return 0
+	}
+	return p.height - len(p.inView())
+}
+
+func (m *model) drawPane(p *pane, field sheet) []string {
+	lines := padded([]string{m.title(p)}, 1+p.emptyRows())
+	for _, r := range p.inView() {
+		margin := " "
+		if r.kind != betweenRow && r.seq == p.selected {
+			margin = accent("▌")
+		} else if r.kind == mentionRow {
+			margin = urgent("▏")
+		}
+		lines = append(lines, margin+r.text)
+	}
+	lines = append(padded(lines, 1+p.height), m.belowMessages(p))
+	for i := range lines {
+		lines[i] = m.ruler.fit(lines[i], p.width)
+	}
+	return append(lines, field.lines...)
+}
+
+func (m *model) title(p *pane) string {
+	c := p.in
+	if p.root != 0 {
+		return m.ruler.spread(titled(" Thread ")+" "+faint("in "+c.label), faint(" × "), p.width)
+	}
+	var facts []string
+	if c.Private && !c.Group {
+		facts = append(facts, "private")
+	}
+	if c.Guests > 0 {
+		facts = append(facts, format.Count(c.Guests, "guest"))
+	}
+	if m.muted(c) {
+		facts = append(facts, "muted")
+	}
+	if c.Topic != "" {
+		facts = append(facts, oneLine(c.Topic))
+	}
+	return titled(" "+cmp.Or(c.label, "Parley")+" ") + " " + faint(strings.Join(facts, " · "))
+}
+
+// belowMessages has the completions, or who types and whether the conversation goes on.
+func (m *model) belowMessages(p *pane) string {
+	if words := m.completion.view(); words != "" && p == m.active && m.dialog() == nil {
+		return " " + words
+	}
+	var names []string
+	for _, t := range m.typists {
+		if t.Conversation == p.in.ID && t.Root == p.root {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	right := ""
+	switch {
+	case p.selected != 0:
+		right = faint(fmt.Sprintf("message %d ", p.selected))
+	case p.loaded && p.top.seq != 0 && m.dialog() == nil:
+		right = accent("↓ more") + faint(" PgDn, End ")
+	case p.hasUnreadAbove() && m.dialog() == nil:
+		right = accent("↑ unread") + faint(" End skips ")
+	}
+	return m.ruler.spread(" "+m.paint.Typists(names), right, p.width)
+}
+
+func (m *model) statusLine() string {
+	connection := good("●") + " " + faint(oneLine(m.paint.Me+" on "+m.state.Server))
+	switch {
+	case m.state.Trouble != "":
+		connection = urgent("○ " + m.state.Trouble)
+	case !m.list.loaded:
+		connection = faint("○ connecting to " + oneLine(m.state.Server))
+	}
+	var parts []string
+	if n := count(m.outgoing, func(o *outgoing) bool { return o.seq == 0 }); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d pending", n))
+	}
+	unread := count(m.list.all, func(c *conversation) bool { return c != m.main.in && m.urgency(c) > 0 })
+	switch {
+	case m.state.Trouble != "":
+	case m.state.Busy != "":
+		parts = append(parts, m.state.Busy)
+	case m.output.brief:
+		parts = append(parts, m.output.lines[0])
+	case m.layout.sidebar == 0 && unread > 0:
+		parts = append(parts, bold(fmt.Sprintf("unread in %d more", unread)))
+	case m.list.rules.SilentAt(m.now):
+		parts = append(parts, faint("notifications paused"))
+	}
+	news := " " + strings.Join(parts, " · ")
+	connection = m.ruler.cut(connection, max(m.width/5, m.width-m.ruler.width(news)-2))
+	return m.ruler.spread(news, " "+connection+" ", m.width)
+}
+
+func count[T any](list []T, fits func(T) bool) (n int) {
+	for _, x := range list {
+		if fits(x) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,84 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/tui"
+)
+
+// screenVerbs is LineMode. Go refuses a table whose rows refer to the table, so it is set afterwards.
+var screenVerbs func() linemode.Verbs
+
+func init() { screenVerbs = LineMode }
+
+func tuiCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Fill the terminal with your conversations, one of them, and a thread beside it. CONV is the one to open
+first: alice, '#ops' or ada,bob. If this device is not logged in, it first asks for your name, and logs in.
+
+The last line shows the main keys, and F1 shows all. The commands of line mode work too: type \help.
+Ctrl+Q leaves, and you stay logged in.`,
+		Example: "  parley tui\n  parley tui '#ops' --notify bell",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			first := format.Bare(strings.Join(list, ""))
+			if err := tui.Check(a, first); err != nil {
+				return err
+			}
+			s, err := openOrLogIn(cmd.Context(), a)
+			if err != nil {
+				return err
+			}
+			return tui.Run(cmd.Context(), s, first, screenVerbs(), screenJobs())
+		},
+	}
+}
+
+// openOrLogIn opens the profile, after doing what parley login does if that is needed.
+func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
+	s, err := cluster.Open(a)
+	if err != nil {
+		return nil, err
+	}
+	if d := s.Profile.Device; d.Known() && !d.Over {
+		return s, s.ConfirmKey(ctx, cluster.Login{Name: d.Account}, "")
+	}
+	a.Note("not logged in. If you have no account yet, use parley join or parley signup NAME")
+	name, err := a.Prompt(ctx, "Name: ")
+	if err != nil {
+		return nil, err
+	}
+	login := loginCommand(a)
+	login.SetContext(ctx)
+	if err := login.RunE(login, []string{name}); err != nil {
+		return nil, err
+	}
+	return cluster.Open(a)
+}
+
+func screenJobs() tui.Jobs {
+	return tui.Jobs{
+		Revise: func(in string, seq uint64, body string) cluster.Job {
+			return revise(messageRef{name: in, seq: seq}, body)
+		},
+		React: func(in string, seq uint64, emoji string, remove bool) cluster.Job {
+			return react(messageRef{name: in, seq: seq}, emoji, remove)
+		},
+		Search: func(ctx context.Context, s *cluster.Session, text string, limit int) ([]event.Event, error) {
+			q, err := parseSearch(text, "", s.Profile.Device.Account)
+			if err != nil {
+				return nil, err
+			}
+			hits, _, err := collectHits(ctx, s, q, limit)
+			return hits, err
+		},
+	}
+}
