@@ -18,6 +18,7 @@ const (
 	hiddenBeat   = 4900 * time.Millisecond
 	lateAfter    = 500 * time.Millisecond
 	hiddenReturn = 4 * time.Second
+	maxLag       = 3 * time.Second
 	rushFor      = 20 * time.Second
 	rushReturns  = 4
 )
@@ -45,6 +46,7 @@ type watch struct {
 
 	wanted   time.Duration // between beats, as the page has asked
 	beat     time.Duration // the same, once the server has sent one
+	lag      int           // of Chances
 	inquired bool          // a standby was asked about this silence
 	spread   time.Duration // of the return of hidden pages
 
@@ -77,13 +79,13 @@ func (w *watch) hear(now time.Duration) {
 }
 
 // wantBeats gives the interval to ask for; 0: the page has done so.
-func (w *watch) wantBeats(visible bool) time.Duration {
+func (w *watch) wantBeats(visible bool, chance int) time.Duration {
 	if w.wanted != 0 {
 		return 0
 	}
-	w.wanted = hiddenBeat
+	w.wanted, w.lag = hiddenBeat, chance
 	if visible {
-		w.wanted = VisibleBeat
+		w.wanted, w.lag = VisibleBeat, 0
 	}
 	return w.wanted
 }
@@ -119,7 +121,8 @@ func (w *watch) lateAt() time.Duration {
 	if w.beat == 0 || w.inquired {
 		return Never
 	}
-	return w.heard + w.beat + (lateAfter+w.trip)<<w.strikes + w.rush()
+	lag := min(2*w.spread, maxLag) * time.Duration(w.lag) / Chances
+	return w.heard + w.beat + lag + (lateAfter+w.trip)<<w.strikes + w.rush()
 }
 
 func (w *watch) suspectAt() time.Duration { return max(w.since, w.heard) + w.patience(1) }

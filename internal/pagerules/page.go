@@ -175,7 +175,7 @@ func (p *Page) receive(f Frame, out *Output) {
 	if f.Attached {
 		p.failures, p.leaving, p.online = 0, false, true
 		if !p.cfg.Old {
-			out.Beats = p.watch.wantBeats(p.cfg.Visible)
+			out.Beats = p.watch.wantBeats(p.cfg.Visible, Chance(p.cfg.Seed, p.now))
 		}
 	}
 	if f.Probe != NoAnswer {

@@ -12,7 +12,7 @@ import (
 
 // askForBeats has the socket's server send them for as long as the page stays.
 func (p *page) askForBeats() {
-	socket, everyMs := p.socket, p.due("wantBeats", p.watch, p.visible)
+	socket, everyMs := p.socket, p.due("wantBeats", p.watch, p.visible, 0)
 	var send func()
 	send = func() {
 		if p.socket != socket || !p.beats {

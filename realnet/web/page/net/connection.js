@@ -204,7 +204,7 @@ function endInquiry() {
 }
 
 function askForBeats() {
-  const everyMs = state.online && watch && wantBeats(watch, !document.hidden);
+  const everyMs = state.online && watch && wantBeats(watch, !document.hidden, Math.random());
   if (everyMs) send({ beats: { everyMs } });
 }
 

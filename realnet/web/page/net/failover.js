@@ -21,6 +21,7 @@ const MAX_STRIKES = 4;
 export const VISIBLE_BEAT_MS = 700;
 const HIDDEN_BEAT_MS = 4900;
 const LATE_MS = 500; // beyond the round trip
+const MAX_LAG_MS = 3000;
 const HIDDEN_RETURN_MS = 4000; // for a server that sends no beats
 
 // When a server with many pages goes, there is a rush on the others. They are slow for a while, and each search would
@@ -51,6 +52,7 @@ export function newWatch(now, tripMs, last) {
     strikes,
     wantedMs: 0, // between beats, as the page has asked
     beatMs: 0, // the same, once the server has sent one
+    lag: 0, // from 0 to below 1. One message may be the last frame of all hidden pages, and they must not ask at once
     inquired: false, // a standby was asked about this silence
     returnMs: HIDDEN_RETURN_MS,
     crowdMs: last?.crowdMs ?? 0, // the last returnMs above 0 that any server has named
@@ -83,13 +85,14 @@ export function heard(watch, now) {
 
 /**
  * wantBeats gives the time between beats that the page is to ask for; 0: it has done so.
- * @param {Watch} watch @param {boolean} visible
+ * @param {Watch} watch @param {boolean} visible @param {number} chance from 0 to below 1
  */
-export function wantBeats(watch, visible) {
+export function wantBeats(watch, visible, chance) {
   const everyMs = visible ? VISIBLE_BEAT_MS : HIDDEN_BEAT_MS;
   if (everyMs === watch.wantedMs) return 0;
   watch.wantedMs = everyMs;
   watch.beatMs = 0;
+  watch.lag = visible ? 0 : chance;
   return everyMs;
 }
 
@@ -123,7 +126,8 @@ export const rushMs = (watch) => Math.max(0, Math.min(watch.rushUntil - watch.he
 /** lateAt is when a silence becomes worth asking a standby about. @param {Watch} watch */
 function lateAt(watch) {
   if (!watch.beatMs || watch.inquired) return Infinity;
-  return watch.heard + watch.beatMs + stretched(watch, LATE_MS + watch.tripMs);
+  const lagMs = watch.lag * Math.min(2 * watch.returnMs, MAX_LAG_MS);
+  return watch.heard + watch.beatMs + lagMs + stretched(watch, LATE_MS + watch.tripMs);
 }
 
 /** @param {Watch} watch @param {number} ms */
