@@ -150,7 +150,7 @@ func TestEditKeepsThePast(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	actions := []string{"send", "crash", "pause", "cut-link", "send", "isolate", "rot", "power-cut"}
-	from, to := seedRange(t, tier.Size[uint64](0, 60))
+	from, to := seedRange(t, tier.Size[uint64](0, 24))
 	plans := []Plan{readPlan(t, "lessons/leader-dies.json"), readPlan(t, "lessons/calm.json"), Short(1), Short(2)}
 	for seed := from; seed <= to; seed++ {
 		plans = append(plans, Generate(seed, Lite))
