@@ -83,6 +83,9 @@ type Meta struct {
 
 	LeaseMs    uint64 // how long a lease lasts after each renewal; 0: not known, and not checked
 	MaxDevices uint64 // of one account; 0: no account meets the limit
+	KeptOwn    uint64 // own messages whose numbers a read mark keeps; 0: 32
+	Counted    uint64 // messages that the leader reads to place a read mark; 0: 10,000
+	OldNames   uint64 // that a room may have; 0: 20
 }
 
 // Rules are the settings of the server that change what its clients may see.

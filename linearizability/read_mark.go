@@ -1,5 +1,10 @@
 package linearizability
 
+import (
+	"cmp"
+	"math"
+)
+
 // Read marks have two rules, and no history says which feature level was in force. They differ for a mark that was put before own
 // messages whose numbers the servers do not keep. Below level 7 those count as unread, and the next own message moves the mark.
 // From level 7 on they do not count, and the mark stays.
@@ -9,10 +14,14 @@ const (
 	maxCounted = 10_000 // a mark that is put before more own messages may stop so far from the end
 )
 
+func (x *roomStep) keptOwn() int {
+	return int(min(cmp.Or(x.st.in.meta.KeptOwn, keptOwn), math.MaxInt32))
+}
+
 func (x *roomStep) mark() {
 	ans, last := x.st.ans.Seq, x.room.last.count()
 	to := min(max(x.st.seq, x.room.leastMark(x.me)), last)
-	if x.st.ok() && to < ans && ans+maxCounted <= last {
+	if x.st.ok() && to < ans && ans+cmp.Or(x.st.in.meta.Counted, maxCounted) <= last {
 		to = ans
 	}
 	from := func(was uint64) uint64 {
@@ -27,10 +36,10 @@ func (x *roomStep) mark() {
 	}
 	x.me.mark, x.me.marked = x.seq, 0
 	own := x.own()
-	if len(own) > keptOwn {
+	if len(own) > x.keptOwn() {
 		x.me.marked = own[0]
 	}
-	x.me.counted = x.allOwn() > uint64(min(len(own), keptOwn))
+	x.me.counted = x.allOwn() > uint64(min(len(own), x.keptOwn()))
 	x.room.put(x.me)
 }
 
@@ -46,15 +55,15 @@ func (x *roomStep) readMark() (mark, unread uint64) {
 // keptMark is readMark by the kept numbers alone. Each own message moves the mark to the own one keptOwn before it.
 func (x *roomStep) keptMark() (mark, unread uint64) {
 	mark, own := x.me.mark, x.own()
-	if len(own) > keptOwn && own[0] > x.me.marked {
-		mark = own[keptOwn]
+	if len(own) > x.keptOwn() && own[0] > x.me.marked {
+		mark = own[x.keptOwn()]
 	}
-	return mark, x.room.last.count() - mark - uint64(min(len(own), keptOwn))
+	return mark, x.room.last.count() - mark - uint64(min(len(own), x.keptOwn()))
 }
 
 // own lists the caller's messages behind the mark and the join, newest first, up to one more than keptOwn.
 func (x *roomStep) own() (list []uint64) {
-	for m := x.room.last; m.count() > max(x.me.mark, x.me.joined) && len(list) <= keptOwn; m = m.prev {
+	for m := x.room.last; m.count() > max(x.me.mark, x.me.joined) && len(list) <= x.keptOwn(); m = m.prev {
 		if m.author == x.me.account {
 			list = append(list, m.count())
 		}

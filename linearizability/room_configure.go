@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"hash/maphash"
 	"slices"
 	"strings"
@@ -116,7 +117,7 @@ func (x *roomStep) rename() string {
 		return codeNotAllowed
 	case bearer != nil && bearer.no != r.no:
 		return codeNameTaken
-	case bearer == nil && len(r.oldNames) >= maxOldNames:
+	case bearer == nil && uint64(len(r.oldNames)) >= cmp.Or(x.st.in.meta.OldNames, maxOldNames):
 		return codeTooManyNames
 	}
 	old := r.oldNamesWithout(name)

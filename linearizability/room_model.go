@@ -319,7 +319,7 @@ func (x *roomStep) fits() bool {
 		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
 	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
 		// What was said before the cluster had read marks counts as read, and no history says when that was.
-		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > keptOwn)
+		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > uint64(x.keptOwn()))
 	}
 	return ans.Seq == x.seq && ans.Unread == x.unread && (x.concerned == nobody || x.sp.isUID(x.s, x.concerned, ans.UID))
 }

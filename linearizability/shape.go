@@ -156,6 +156,9 @@ var metaShape = shape[metaLine]{
 	{name: "seed", optional: true, at: func(m *metaLine) any { return &m.Seed }},
 	{name: "lease_ms", optional: true, at: func(m *metaLine) any { return &m.LeaseMs }},
 	{name: "max_devices", optional: true, at: func(m *metaLine) any { return &m.MaxDevices }},
+	{name: "kept_own", optional: true, at: func(m *metaLine) any { return &m.KeptOwn }},
+	{name: "counted", optional: true, at: func(m *metaLine) any { return &m.Counted }},
+	{name: "old_names", optional: true, at: func(m *metaLine) any { return &m.OldNames }},
 }
 
 // A code names a field of events to code that has no time for names.

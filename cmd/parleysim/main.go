@@ -139,6 +139,7 @@ The manual is docs/internals/simulator.md.`,
 		return &exitError{exitUsage, err, cmd.CommandPath() + " --help shows its flags"}
 	})
 	root.AddCommand(newRun(io), newPlay(io), newFleet(io), newReplay(io), newShrink(io), newReport(io), newMutants(io), newGuards(io), newExplore(io), newCrashes(io))
+	root.AddCommand(newConditions(io))
 	for _, c := range root.Commands() {
 		if c.Args == nil {
 			c.Args = noArgs

@@ -61,12 +61,12 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 				roots[root] = &activity{}
 			}
 			a := roots[root]
-			a.count(msg)
+			a.count(msg, KeptNumbers)
 			a.changed = max(a.changed, msg.Index)
 			m.cold = append(m.cold, replyRow(msg, a.replies))
 			m.s.markActive(c)
 			if msg.Placement == InThread {
-				r := c.active.add(seq)
+				r := c.active.add(seq, keptRuns)
 				runs[r.first] = r
 			}
 		}

@@ -37,7 +37,7 @@ func (s *State) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
 	shown.Importing = r.importing
 	for _, m := range r.members {
-		if s.countsAsOwner(m) && m.account != but && len(shown.Owners) < MaxShownOwners {
+		if s.countsAsOwner(m) && m.account != but && len(shown.Owners) < s.sizes.ShownOwners {
 			shown.Owners = append(shown.Owners, m.account.name)
 		}
 	}

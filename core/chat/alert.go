@@ -69,7 +69,7 @@ func (s *State) dropReadAlerts(uid UID, id ConversationID) {
 		return
 	}
 	if v, code := s.memberView(a, Where{ID: id}); code == OK {
-		read := v.mark().read
+		read := s.mark(v).read
 		s.dropAlerts(a, func(alert *Alert) bool {
 			return alert.Conversation == id && alert.Seq <= read && !(alert.Reasons.InThread && alert.Reasons.Followed)
 		})
@@ -135,9 +135,9 @@ func (s *State) addAlert(a *account, alert Alert) {
 			neighbours = append(neighbours, *other)
 		}
 	}
-	if len(neighbours) >= MaxAlertsInPlace {
+	if len(neighbours) >= s.sizes.AlertsInPlace {
 		s.dropAlert(a, n.leastNeeded(neighbours))
-	} else if len(n.alerts) >= MaxAlerts {
+	} else if len(n.alerts) >= s.sizes.Alerts {
 		s.dropAlert(a, n.leastNeeded(n.alerts))
 	}
 	n.alerts = append(n.alerts, alert)

@@ -98,8 +98,8 @@ func (s *State) checkAccount(a *account) error {
 		return fmt.Errorf("cursor %d beyond length %d of the feed", a.cursor, a.length)
 	case a.floor > a.cursor:
 		return fmt.Errorf("floor %d beyond cursor %d", a.floor, a.cursor)
-	case a.floor%feedBlock != 0:
-		return fmt.Errorf("floor %d within a block of %d", a.floor, feedBlock)
+	case a.floor%s.sizes.trimmedEvents() != 0:
+		return fmt.Errorf("floor %d within a block of %d", a.floor, s.sizes.trimmedEvents())
 	case len(a.extras().deferred) > 0 && a.queued() < s.queueLimit():
 		return fmt.Errorf("%d conversations deferred at %d of %d events", len(a.extras().deferred), a.queued(), s.queueLimit())
 	}

@@ -59,7 +59,7 @@ func (c SetChoice) apply(s *State, x execution) {
 	case !Choice(c).wellFormed():
 		x.out.Result.Code = BadChoice
 	case old.Value == c.Value:
-	case old.entry == 0 && len(a.extras().choices) >= MaxChoices:
+	case old.entry == 0 && len(a.extras().choices) >= s.sizes.Choices:
 		x.out.Result.Code = TooManyChoices
 	default:
 		entry := cmp.Or(old.entry, x.at.Index)

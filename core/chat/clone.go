@@ -5,7 +5,7 @@ import "slices"
 // Clone makes a state that is equal to s, with the same changes to flush, and shares nothing with it
 // that changes.
 func (s *State) Clone() *State {
-	c := New(s.settings)
+	c := NewSized(s.settings, s.sizes)
 	for t := range hotTables {
 		t.clone(c, s)
 	}

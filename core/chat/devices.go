@@ -127,7 +127,7 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	if !s.fenced(d) {
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: DeviceClosed, By: by})
 	}
-	for len(s.ended) >= maxEnded || len(s.ended) > 0 && at.Time-s.ended[0].time >= endedNs {
+	for len(s.ended) >= s.sizes.KeptEndings || len(s.ended) > 0 && at.Time-s.ended[0].time >= endedNs {
 		s.touchRow(endedDeviceTable, s.ended[0].key)
 		s.ended = s.ended[1:]
 	}

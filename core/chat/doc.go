@@ -29,7 +29,7 @@
 // Settings: what administrators and operators choose, and the limits. Every part may read them. A change may reach into the
 // part that it governs.
 //
-//	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go daily.go
+//	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go sizes.go daily.go
 //	backup_recipient.go
 //
 // Accounts: names, devices, leases, profiles and blocks. They may use feeds, and rooms for #general and for what a guest sees.

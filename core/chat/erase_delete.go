@@ -19,7 +19,10 @@ type Piece struct {
 	Done         Cursor // how far the walk is behind it
 
 	referencesFrom uint64 // the references of earlier entries are all about later messages
+	rows           int    // Sizes.SweptRows; 0: stepRows
 }
+
+func (p Piece) mostRows() int { return cmp.Or(p.rows, stepRows) }
 
 // Sweeps says how many erased messages still have their rows, and whether a walk is under way.
 func (s *State) Sweeps() (toDelete uint64, walking bool) {
@@ -28,9 +31,10 @@ func (s *State) Sweeps() (toDelete uint64, walking bool) {
 
 // NextPiece gives up to n messages to sweep. Some sweep must be due. walked is the last piece of a walk that needed no step.
 func (s *State) NextPiece(walked Piece, n uint64) Piece {
+	n = min(n, uint64(s.sizes.SweptMessages))
 	for i := 0; s.erasure.toDelete > 0; i++ {
 		if c := s.erasure.conversations[i]; c.erased.swept < c.erased.through {
-			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through)}
+			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through), rows: s.sizes.SweptRows}
 		}
 	}
 	return s.nextWalked(walked, n)
@@ -145,7 +149,7 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 			err = cmp.Or(err, d.addOthers(r))
 		} else {
 			references++
-			if len(c.Rows) < stepRows && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
+			if len(c.Rows) < p.mostRows() && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
 				err = cmp.Or(err, c.addReferred(r))
 			}
 		}
@@ -161,7 +165,7 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 		}
 	}
 	slices.SortStableFunc(d.rows, func(a, b doomedRow) int { return cmp.Compare(a.message, b.message) })
-	for i, rest := 0, d.rows; i < len(messages) && len(c.Rows) < stepRows; i++ {
+	for i, rest := 0, d.rows; i < len(messages) && len(c.Rows) < p.mostRows(); i++ {
 		for c.To = messages[i].Seq; len(rest) > 0 && rest[0].message <= messages[i].Index; rest = rest[1:] {
 			c.Rows = append(c.Rows, rest[0].RowKey)
 		}
@@ -172,9 +176,9 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 // references is how many of them are read with a piece.
 func (p Piece) references() int {
 	if p.referencesFrom != 0 {
-		return 8 * stepRows // most are only passed over
+		return 8 * p.mostRows() // most are only passed over
 	}
-	return int(max(p.To+1-p.From, threadBlock))
+	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.mostRows()))))
 }
 
 // SkipReferences says whether the piece must be read again before its Deletion, and then moves it on to the next references.

@@ -183,7 +183,7 @@ func (s *State) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
 		return OK
 	case a.factors().hasSpent(at, p.Challenge):
 		return ProofSpent
-	case len(a.factors().passkeys) >= maxPasskeys:
+	case len(a.factors().passkeys) >= s.sizes.Passkeys:
 		return TooManyPasskeys
 	}
 	return OK

@@ -138,9 +138,9 @@ func (s *State) trim(a *account, out *Outcome) {
 		low = min(low, s.cursor(d))
 	}
 	if s.level >= Upkeep { // the feeds of a large room grow in step, and one save must not delete the rows of them all
-		low -= min(low, uint64(a.uid)%(feedBlock-1))
+		low -= min(low, uint64(a.uid)%(s.sizes.trimmedEvents()-1))
 	}
-	if floor := low / feedBlock * feedBlock; floor > a.floor {
+	if floor := low - low%s.sizes.trimmedEvents(); floor > a.floor {
 		s.drop(a, floor, out)
 	}
 }

@@ -118,7 +118,7 @@ func isAttemptOf(owner UID, key uint64, size int64) func(*file) bool {
 func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Result {
 	fs, settings := &s.files, &s.settings
 	over := func(quota, used int64) bool { return quota != 0 && used+size > quota }
-	quota, mayWait := settings.FileQuota, maxWaitingFiles
+	quota, mayWait := settings.FileQuota, s.sizes.WaitingFiles
 	if owner == 0 {
 		quota, mayWait = 0, maxWaitingImports
 	}

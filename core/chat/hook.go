@@ -71,7 +71,7 @@ func tooManyHooks(limit string, most int) Result {
 }
 
 func (s *State) hasAllHooks(a *account) bool {
-	return count(s.programs.all, func(p *program) bool { return p.room != 0 && p.maker == a.uid }) >= maxOwnHooks
+	return count(s.programs.all, func(p *program) bool { return p.room != 0 && p.maker == a.uid }) >= s.sizes.OwnHooks
 }
 
 func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
@@ -86,10 +86,10 @@ func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
 		return Result{Code: BadName}
 	case !s.isFreeToken(c.Hash):
 		return Result{Code: BadToken}
-	case count(s.programs.all, r.hasHook) >= maxRoomHooks:
-		return tooManyHooks("room-hooks", maxRoomHooks)
+	case count(s.programs.all, r.hasHook) >= s.sizes.RoomHooks:
+		return tooManyHooks("room-hooks", s.sizes.RoomHooks)
 	case s.hasAllHooks(caller):
-		return tooManyHooks("own-hooks", maxOwnHooks)
+		return tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	}
 	return Result{}
 }
@@ -167,7 +167,7 @@ func (c TakeHook) apply(s *State, x execution) {
 	case renews && c.Hash != p.hash && !s.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken
 	case p.maker != caller.uid && s.hasAllHooks(caller):
-		x.out.Result = tooManyHooks("own-hooks", maxOwnHooks)
+		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
 		s.setMaker(p, caller.uid)
 		if renews {

@@ -258,7 +258,7 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 		}
 		s.touchMark(a, t.id)
 		if a == v.viewer {
-			m.wrote(t.last)
+			m.wrote(s.sizes.KeptNumbers, t.last)
 		}
 	}
 	if v.room == nil {

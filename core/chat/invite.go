@@ -114,7 +114,7 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 		return OK
 	case at.Level >= Teams && s.hasAllInvites(by):
 		return TooManyOwnInvites
-	case len(s.invites) >= MaxInvites:
+	case len(s.invites) >= s.sizes.Invites:
 		return TooManyInvites
 	}
 	v := invite{hash: c.Hash, by: by, expires: at.Time + c.LifeNs, uses: c.Uses, guests: c.Guest}

@@ -106,7 +106,7 @@ func (s *State) listMentions(at Stamp, msg *Message, changes []mentionChange, ou
 			mentioned = append(mentioned, c.membership)
 		}
 	}
-	shares := at.Level >= Upkeep && len(mentioned) >= manyMentioned
+	shares := at.Level >= Upkeep && len(mentioned) >= s.sizes.ManyMentioned
 	unshares := !shares && slices.ContainsFunc(changes, func(c mentionChange) bool {
 		return !c.mentioned && c.account.mentionSource(msg.Conversation) != nil
 	})

@@ -19,5 +19,5 @@ func (s *State) Namesake(viewer, account UID) int64 {
 // mayHaveWritten says whether a has written in c. The authors of messages from before level Rooms are not known.
 func (c *conversation) mayHaveWritten(a *account) bool {
 	unknown := c.marks == nil && c.last > c.notedAuthors()
-	return unknown || len(c.markOf(c.sideOf(a)).own) > 0
+	return unknown || len(c.markOf(c.sideOf(a), 1).own) > 0
 }

@@ -265,7 +265,7 @@ func (s *State) NotifyLevels(uid UID) []ConversationLevel {
 func (s *State) Badge(uid UID) (n uint64) {
 	a := s.byUID(uid)
 	add := func(v view) {
-		switch level, mark := a.notifyLevel(v.thread.id), v.mark(); {
+		switch level, mark := a.notifyLevel(v.thread.id), s.mark(v); {
 		case level.Notifies(Reasons{InRoom: v.inRoom()}):
 			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read)) // mentions in threads count too
 		case level != NotifyNothing:

@@ -21,22 +21,22 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		return OwnCount{}
 	}
 	v, code := s.memberView(a, c.In)
-	if code != OK || !c.Back && v.mark().older == 0 {
+	if code != OK || !c.Back && s.mark(v).older == 0 {
 		return OwnCount{}
 	}
 	last := v.thread.last
-	return OwnCount{Conversation: v.thread.id, After: max(v.clamp(c.Seq), last-min(last, maxCounted)), To: last}
+	return OwnCount{Conversation: v.thread.id, After: max(v.clamp(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
 }
 
 // placeMark moves the mark m to seq, and counts the own messages behind it that it does not keep. It says false if the evidence
 // does not suffice: too much has happened since the leader looked.
-func (v view) placeMark(m *readMark, seq uint64, back bool, ev OwnCount) bool {
+func (s *State) placeMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
-	if !back && m.older == 0 || v.keepsOwnAfter(m, seq) {
+	if !back && m.older == 0 || s.keepsOwnAfter(v, m, seq) {
 		m.read, m.older = seq, 0
 		return true
 	}
-	if ev.Conversation != v.thread.id || ev.After < seq || ev.To < ev.After || ev.To > last || !v.keptSince(m, ev.To) {
+	if ev.Conversation != v.thread.id || ev.After < seq || ev.To < ev.After || ev.To > last || !s.keptSince(v, m, ev.To) {
 		return false
 	}
 	kept := m.own.countAfter(ev.After) - m.own.countAfter(ev.To)
@@ -54,15 +54,15 @@ func (v view) placeMark(m *readMark, seq uint64, back bool, ev OwnCount) bool {
 
 // keepsOwnAfter says whether m has the numbers of all own messages after seq. A direct conversation may have messages from
 // before there were read marks, and nothing says where they end.
-func (v view) keepsOwnAfter(m *readMark, seq uint64) bool {
+func (s *State) keepsOwnAfter(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
-	return seq == v.thread.last || len(own) > 0 && own[0] <= seq+1 || v.room != nil && v.keptSince(m, seq)
+	return seq == v.thread.last || len(own) > 0 && own[0] <= seq+1 || v.room != nil && s.keptSince(v, m, seq)
 }
 
 // keptSince is keepsOwnAfter for a seq that was the last number while there were read marks.
-func (v view) keptSince(m *readMark, seq uint64) bool {
+func (s *State) keptSince(v view, m *readMark, seq uint64) bool {
 	own := m.own.list()
-	return (v.room == nil || seq >= v.member.joined) && (len(own) < KeptNumbers || own[0] <= seq+1)
+	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)
 }
 
 func (c OwnCount) appendTo(b []byte) []byte {

@@ -158,7 +158,7 @@ func (s *State) keepPost(x execution, p *program, c *Post) {
 	noteReferences(x.at, x.out)
 	p.posts, p.lastDate = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key}), c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
-	s.forgetPosts(p, max(len(p.posts)-KeptPosts, 0))
+	s.forgetPosts(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
 }
 
 // forgetPosts drops the n oldest keys.
@@ -220,7 +220,7 @@ func (p *program) postRow(i int) row.Row {
 
 func (s *State) loadPost(v []row.Value) error {
 	p := s.program(UID(v[0].Int))
-	if p == nil || len(p.posts) == KeptPosts || v[3].Int < 1 || len(v[4].Str) != len(PostKey{}) {
+	if p == nil || len(p.posts) == s.sizes.KeptPosts || v[3].Int < 1 || len(v[4].Str) != len(PostKey{}) {
 		return fmt.Errorf("no program %d that can have made the post of entry %d", v[0].Int, v[1].Int)
 	}
 	p.posts = append(p.posts, post{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})

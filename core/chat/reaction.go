@@ -121,7 +121,7 @@ func (a *activity) removeReaction(emoji string, by UID) {
 func (s *State) showReactions(viewer UID, reactions []reaction) (list []Reaction) {
 	for _, r := range reactions {
 		shown := Reaction{Emoji: r.emoji, Count: len(r.by), Mine: slices.Contains(r.by, viewer)}
-		for _, uid := range r.by[:min(len(r.by), MaxShownReactors)] {
+		for _, uid := range r.by[:min(len(r.by), s.sizes.ShownReactors)] {
 			shown.Names = append(shown.Names, s.ShownName(uid))
 		}
 		list = append(list, shown)

@@ -86,9 +86,9 @@ func (t *threadOfReplies) lastReply() uint64 {
 	return t.recent[len(t.recent)-1].seq
 }
 
-func (t *threadOfReplies) count(msg *Message) {
+func (t *threadOfReplies) count(msg *Message, kept int) {
 	t.replies, t.lastIndex, t.lastDate = t.replies+1, msg.Index, msg.Date
-	t.recent = append(t.recent[max(len(t.recent)+1-KeptNumbers, 0):], reply{msg.Seq, msg.Author})
+	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})
 }
 
 // root is subject for the first message of a thread.
@@ -119,7 +119,7 @@ func (s *State) sendReply(x execution, c *Send) {
 
 // keepReply counts the last message of a conversation for its thread.
 func (s *State) keepReply(x execution, root *subject, msg *Message) {
-	root.threadOfReplies.count(msg)
+	root.threadOfReplies.count(msg, s.sizes.KeptNumbers)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
 	s.keepActivity(x, root)
 	if msg.Placement == InThread {
@@ -269,7 +269,7 @@ func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
 	shown.Replies, shown.LastReply, shown.LastReplyDate = t.replies, t.lastReply(), t.lastDate
 	var repliers []UID
 	for _, r := range slices.Backward(t.recent) {
-		if len(repliers) < MaxShownRepliers && !slices.Contains(repliers, r.author) {
+		if len(repliers) < s.sizes.ShownRepliers && !slices.Contains(repliers, r.author) {
 			repliers, shown.Repliers = append(repliers, r.author), append(shown.Repliers, s.ShownName(r.author))
 		}
 	}

@@ -36,16 +36,16 @@ func (s *State) markActive(c *conversation) {
 
 // extendRun notes that the last message of c is shown only in its thread.
 func (s *State) extendRun(c *conversation, out *Outcome) {
-	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: c.active.add(c.last).row(c.id)})
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: c.active.add(c.last, s.sizes.KeptRuns).row(c.id)})
 	s.touchRow(activeTable, rowKey{uint64(c.id)})
 }
 
 // add notes a number behind all others, and gives its run.
-func (a *active) add(seq uint64) run {
+func (a *active) add(seq uint64, kept int) run {
 	if n := len(a.runs); n > 0 && a.runs[n-1].last == seq-1 {
 		a.runs[n-1].last = seq
 	} else {
-		a.runs = append(a.runs[max(n+1-keptRuns, 0):], run{seq, seq})
+		a.runs = append(a.runs[max(n+1-kept, 0):], run{seq, seq})
 	}
 	return a.runs[len(a.runs)-1]
 }
@@ -163,7 +163,7 @@ func (s *State) loadActive(v []row.Value) error {
 	a, r := &active{}, reader{rest: []byte(v[1].Str)}
 	for before := uint64(0); len(r.rest) > 0; {
 		distance, more := r.number(), r.number()
-		if distance < 2 || distance > c.last-before || more > c.last-before-distance || len(a.runs) == keptRuns {
+		if distance < 2 || distance > c.last-before || more > c.last-before-distance || len(a.runs) == s.sizes.KeptRuns {
 			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages", v[1].Str, c.id, c.last)
 		}
 		a.runs = append(a.runs, run{before + distance, before + distance + more})

@@ -61,11 +61,11 @@ func (c ReportMessage) apply(s *State, x execution) {
 	msg, by := x.evidence.Message, x.caller().uid
 	switch {
 	case slices.ContainsFunc(s.reports, func(r *report) bool { return r.message == msg.Index && r.by == by }):
-	case count(s.reports, func(r *report) bool { return r.by == by }) >= maxOwnReports:
-		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("own-reports=", maxOwnReports)}
+	case count(s.reports, func(r *report) bool { return r.by == by }) >= s.sizes.OwnReports:
+		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("own-reports=", s.sizes.OwnReports)}
 		return
-	case len(s.reports) >= maxReports:
-		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("reports=", maxReports)}
+	case len(s.reports) >= s.sizes.Reports:
+		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("reports=", s.sizes.Reports)}
 		return
 	default:
 		if s.reportOn(msg.Conversation, msg.Seq) == nil {

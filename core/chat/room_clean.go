@@ -54,7 +54,7 @@ func (c CleanRooms) audit(out *Outcome) string {
 
 func (c CleanRooms) apply(s *State, x execution) {
 	if c.Name == "" {
-		x.out.Result.Seq = s.archiveWhere(cleanBatch, func(r *room) bool {
+		x.out.Result.Seq = s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
 			return len(r.members) == 0 && r.key != General && (r.creator == 0 || s.byUID(r.creator).ended != 0)
 		})
 		return
@@ -70,18 +70,18 @@ func (c CleanRooms) apply(s *State, x execution) {
 		return
 	}
 	spares, spared := x.at.Level >= Upkeep && !c.Spam, uint64(0)
-	archived := s.archiveWhere(cleanBatch, func(r *room) bool { return r.createdBy(bearers) && !(spares && r.isGroup()) })
+	archived := s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool { return r.createdBy(bearers) && !(spares && r.isGroup()) })
 	var unwanted []*membership
 	for _, r := range s.rooms.all {
 		switch {
 		case len(r.members) == 0 || !r.createdBy(bearers):
 		case spares && r.hasPrivateHistory():
 			spared += bit(r.isOpenGroup() || len(appendUnwanted(nil, r.members, bearers)) > 0)
-		case len(unwanted) < cleanBatch && r.archived:
+		case len(unwanted) < s.sizes.Cleaned && r.archived:
 			unwanted = appendUnwanted(unwanted, r.members, bearers)
 		}
 	}
-	x.out.Result = Result{Seq: archived, Queued: spared, Discarded: s.dismiss(x, unwanted, cleanBatch-int(archived), true)}
+	x.out.Result = Result{Seq: archived, Queued: spared, Discarded: s.dismiss(x, unwanted, s.sizes.Cleaned-int(archived), true)}
 }
 
 // hasPrivateHistory says that the room has messages which a member loses for good by leaving. The notice of its creation does not count.
@@ -118,7 +118,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isOpenGroup() })
 		x.out.Result.Queued = uint64(all - len(unwanted))
 	}
-	x.out.Result.Discarded = s.dismiss(x, unwanted, cleanBatch, false)
+	x.out.Result.Discarded = s.dismiss(x, unwanted, s.sizes.Cleaned, false)
 }
 
 // bearers are the accounts that have or had a name, by uid.

@@ -53,7 +53,7 @@ func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome
 	s.touchRoom(r)
 	out.Result = Result{Conversation: t.id, Seq: t.last, Date: at.Date, Chain: t.chain, Sent: true}
 	if m := r.member(from); m != nil { // an administrator need not be one
-		m.wrote(t.last)
+		m.wrote(s.sizes.KeptNumbers, t.last)
 		s.touchMark(from, t.id)
 	}
 	e := r.event(at, MessageEvent, t.last, t.last)
@@ -73,7 +73,9 @@ func (r *room) event(at Stamp, kind EventKind, from, to uint64) Event {
 }
 
 // feedOpen says whether rooms and edits may write into the feed of a. They leave at least half of a queue to direct messages.
-func (s *State) feedOpen(a *account) bool { return a.queued() < min(RoomQueue, (s.queueLimit()+1)/2) }
+func (s *State) feedOpen(a *account) bool {
+	return a.queued() < min(uint64(s.sizes.RoomQueue), (s.queueLimit()+1)/2)
+}
 
 // follows says whether a member gets the room's next event at once.
 func (s *State) follows(m *membership) bool { return m.deferred == 0 && s.feedOpen(m.account) }

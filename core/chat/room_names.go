@@ -57,8 +57,8 @@ func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal R
 		return "", Result{Code: NotAllowed}
 	case bearer != nil && bearer != r:
 		return "", Result{Code: NameTaken}
-	case bearer == nil && len(r.oldNames) >= MaxOldNames:
-		return "", Result{Code: TooManyNames, Label: fmt.Sprintf("old-names=%d", MaxOldNames)}
+	case bearer == nil && len(r.oldNames) >= s.sizes.OldNames:
+		return "", Result{Code: TooManyNames, Label: fmt.Sprintf("old-names=%d", s.sizes.OldNames)}
 	}
 	notice = renamedNotice + r.name + " to " + name
 	s.freeOldName(r, key)

@@ -5,6 +5,7 @@ import "parley/core/row"
 // State is the chat at one index of the log. One goroutine owns it.
 type State struct {
 	settings Settings
+	sizes    Sizes // with their defaults
 	limits   limits
 	level    uint8 // in force: see Level; 0: the first
 
@@ -76,8 +77,11 @@ type State struct {
 }
 
 // New makes the state of a cluster in which nothing was said yet.
-func New(settings Settings) *State {
-	s := &State{settings: settings}
+func New(settings Settings) *State { return NewSized(settings, Sizes{}) }
+
+// NewSized is New for a cluster with other sizes, which must pass Sizes.Check.
+func NewSized(settings Settings, sizes Sizes) *State {
+	s := &State{settings: settings, sizes: sizes.withDefaults()}
 	s.empty()
 	if settings.InviteOnly {
 		s.level = Administrators // as Genesis says
@@ -87,8 +91,8 @@ func New(settings Settings) *State {
 
 func (s *State) empty() {
 	*s = State{
-		settings: s.settings,
-		names:    map[string]*account{}, deleted: map[string]int64{},
+		settings: s.settings, sizes: s.sizes,
+		names: map[string]*account{}, deleted: map[string]int64{},
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
 		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{}, passkeyOwners: map[string]*account{},

@@ -45,7 +45,7 @@ func (s *State) Pass(at Stamp, term, sum uint64) {
 			return
 		}
 	}
-	if len(s.stretches) == maxStretches {
+	if len(s.stretches) == s.sizes.KeptStretches {
 		s.touchRow(stretchTable, rowKey{s.stretches[0].first})
 		s.stretches = s.stretches[1:]
 	}
@@ -74,7 +74,7 @@ func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 func (s *State) LacksStretch(index, sum uint64) bool {
 	entry, have := s.StretchAt(index)
 	if entry == 0 {
-		return len(s.stretches) < maxStretches
+		return len(s.stretches) < s.sizes.KeptStretches
 	}
 	return entry != index || have != sum
 }
@@ -98,7 +98,7 @@ var stretchState = &table{
 	},
 	loadRow: func(s *State, v []row.Value) error {
 		a := stretch{uint64(v[0].Int), uint64(v[1].Int), uint64(v[2].Int), v[3].Int, uint64(v[4].Int)}
-		if n := len(s.stretches); n == maxStretches || n > 0 && s.stretches[n-1].last >= a.first || a.last < a.first {
+		if n := len(s.stretches); n == s.sizes.KeptStretches || n > 0 && s.stretches[n-1].last >= a.first || a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
 		}
 		s.stretches = append(s.stretches, a)

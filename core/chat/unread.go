@@ -66,15 +66,15 @@ func (m *readMark) unread(last uint64) uint64 {
 
 // wrote notes own messages. The mark passes those that are not kept, or they would count as unread. A mark that was put before
 // the kept ones counts them, and stays.
-func (m *readMark) wrote(seqs ...uint64) {
+func (m *readMark) wrote(kept int, seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
-	switch dropped := len(list) - KeptNumbers; {
+	switch dropped := len(list) - kept; {
 	case dropped > 0 && m.older > 0:
 		m.older += uint64(dropped)
 	case dropped > 0:
 		m.read = max(m.read, list[dropped-1])
 	}
-	m.own = setOf(list, KeptNumbers)
+	m.own = setOf(list, kept)
 }
 
 // A direct message must not cost a further row. So its author is noted as one bit in the conversation's row, which is written
@@ -84,7 +84,7 @@ const maxAuthors = 62
 // noteAuthor notes who wrote the last message of a direct conversation.
 func (s *State) noteAuthor(c *conversation, from *account) {
 	c.authors = max(c.authors, 1)<<1 | uint64(c.sideOf(from))
-	if c.notedAuthors() == maxAuthors {
+	if c.notedAuthors() == uint64(s.sizes.NotedAuthors) {
 		s.settleMarks(c)
 	}
 }
@@ -99,7 +99,7 @@ func (c *conversation) sideOf(a *account) int {
 }
 
 // markOf is the present read mark of one side. What was said before level Rooms counts as read.
-func (c *conversation) markOf(side int) readMark {
+func (c *conversation) markOf(side, kept int) readMark {
 	settled := c.last - c.notedAuthors()
 	m := readMark{read: settled}
 	if c.marks != nil {
@@ -111,12 +111,12 @@ func (c *conversation) markOf(side int) readMark {
 			own = append(own, seq)
 		}
 	}
-	m.wrote(own...)
+	m.wrote(kept, own...)
 	return m
 }
 
 func (s *State) settleMarks(c *conversation) {
-	c.marks, c.authors = &[2]readMark{c.markOf(0), c.markOf(1)}, 0
+	c.marks, c.authors = &[2]readMark{c.markOf(0, s.sizes.KeptNumbers), c.markOf(1, s.sizes.KeptNumbers)}, 0
 	s.touchConversation(c)
 	for _, a := range c.members {
 		s.touchMark(a, c.id)
@@ -162,7 +162,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 	if seq := v.clamp(c.Seq); c.Back == (seq < m.read) {
 		if at.Level < Teams {
 			m.read = seq
-		} else if seq != m.read && !v.placeMark(m, seq, c.Back, own) {
+		} else if seq != m.read && !s.placeMark(v, m, seq, c.Back, own) {
 			out.Result.Code = Retry
 			return
 		}
@@ -210,9 +210,9 @@ func (s *State) named(at Stamp, r *room, from *account, body string) (list []*me
 
 // setMention notes whether message seq mentions a member, and says whether that is news.
 func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) bool {
-	list, kept := m.mentions.appendTo(make([]uint64, 0, keptMentions+1)), KeptNumbers
+	list, kept := m.mentions.appendTo(make([]uint64, 0, keptMentions+1)), s.sizes.KeptNumbers
 	if at.Level >= Teams {
-		kept = keptMentions
+		kept = s.sizes.KeptMentions
 	}
 	switch i, found := slices.BinarySearch(list, seq); {
 	case found == mentions:

@@ -74,11 +74,11 @@ func (v view) clamp(seq uint64) uint64 {
 }
 
 // mark is the viewer's read mark. The viewer must be a member.
-func (v view) mark() readMark {
+func (s *State) mark(v view) readMark {
 	if v.room != nil {
 		return v.member.readMark
 	}
-	return v.thread.markOf(v.thread.sideOf(v.viewer))
+	return v.thread.markOf(v.thread.sideOf(v.viewer), s.sizes.KeptNumbers)
 }
 
 func (s *State) summary(v view) Summary {
@@ -94,14 +94,14 @@ func (s *State) summary(v view) Summary {
 		sum.Guests = r.guests
 		if v.member != nil {
 			sum.Owner = v.member.owner
-			sum.count(t, v.mark())
+			sum.count(t, s.mark(v))
 			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private) // see announce
 		}
 		return sum
 	}
 	p := t.partner(v.viewer)
 	sum.Name, sum.Partner = p.shownName(), p.uid
-	sum.count(t, v.mark())
+	sum.count(t, s.mark(v))
 	return sum
 }
 

@@ -82,7 +82,7 @@ func (s *State) refuseWarning(w warning) Code {
 	switch {
 	case w.text == "" || !validText(w.topic) || !validText(w.text):
 		return BadText
-	case max(len(w.topic), len(w.text)) > MaxWarning || len(s.warnings) >= maxWarnings:
+	case max(len(w.topic), len(w.text)) > MaxWarning || len(s.warnings) >= s.sizes.Warnings:
 		return TooLarge
 	}
 	return OK

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 )
 
@@ -68,6 +69,8 @@ type Config struct {
 
 	DrainAbove int           // feeds that the other servers take at once, so that Drain is Resign; 0: 32
 	DrainEvery time.Duration // Drain moves a connection so often, or faster to end in time; 0: 8 ms
+
+	Sizes chat.Sizes // the same on all
 }
 
 func (c Config) withDefaults() Config {

@@ -233,7 +233,7 @@ func (m *Machine) ack(now time.Duration, in Ack, out *Output) {
 		m.stepHub(feed.Acked{Sub: sub, N: in.N}, nil, out)
 		s.waits = s.waits || in.Now
 		m.forgetDecided(s)
-		if s.roomEvents >= chat.RoomQueue/2 { // else a busy room would defer what this reader could take
+		if s.roomEvents >= cmp.Or(m.cfg.Sizes.RoomQueue, chat.RoomQueue)/2 { // else a busy room would defer what this reader could take
 			s.waits, s.roomEvents = true, 0
 		}
 		m.heard.hurry = m.heard.hurry || s.waits || m.feeds.hub.Acknowledged(sub) >= s.told+urgentAfter

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -85,7 +86,7 @@ func New(cfg Config, rec Recovered, now time.Duration) (*Machine, error) {
 
 // begin takes over a log without holes.
 func (m *Machine) begin(rec Recovered, now time.Duration) (err error) {
-	if err = m.mayOpen(&rec); err != nil {
+	if err = cmp.Or(m.cfg.Sizes.Check(), m.mayOpen(&rec)); err != nil {
 		return err
 	}
 	if err = m.obey(rec, now); err != nil {
@@ -130,7 +131,7 @@ func (m *Machine) obey(rec Recovered, now time.Duration) error {
 	case m.storedAlone(&rec):
 		return fmt.Errorf("%s; there is no other replica to take the rows from", rec.Why)
 	}
-	m.sessions, m.chat = session.NewTable(), chat.New(chat.Settings{})
+	m.sessions, m.chat = session.NewTable(), chat.NewSized(chat.Settings{}, m.cfg.Sizes)
 	m.quarantined = quarantine{why: rec.Why, askAt: now}
 	return nil
 }
@@ -142,7 +143,7 @@ func (m *Machine) load(hot []row.Row) error {
 	for n > 0 && hot[n-1].Table == sessions {
 		n--
 	}
-	m.sessions, m.chat = session.NewTable(), chat.New(chat.Settings{})
+	m.sessions, m.chat = session.NewTable(), chat.NewSized(chat.Settings{}, m.cfg.Sizes)
 	if err := m.sessions.Load(hot[n:]); err != nil {
 		return fmt.Errorf("load sessions: %w", err)
 	}

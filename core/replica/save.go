@@ -287,7 +287,7 @@ func (m *Machine) installed(now time.Duration, snap *Snapshot, saved Saved, out 
 		m.stop("install snapshot at %d: its rows come to another digest than they were sent with", index)
 		return
 	}
-	m.sessions, m.chat = session.NewTable(), chat.New(chat.Settings{})
+	m.sessions, m.chat = session.NewTable(), chat.NewSized(chat.Settings{}, m.cfg.Sizes)
 	if err := m.load(saved.Hot); err != nil {
 		m.stop("install snapshot at %d: %v", index, err)
 		return

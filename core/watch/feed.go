@@ -139,6 +139,9 @@ func (f *watched) deliver(p *replica.Push, out *Output) {
 }
 
 func (f *watched) ack(in Ack, out *Output) {
+	if f.crossed && in.Epoch != 0 && in.Epoch != f.pos.Epoch { // the reader has yet to notice the restore
+		return
+	}
 	if f.crossed && in.N > f.reader.Cursor { // it is for events of the older epoch
 		return
 	}

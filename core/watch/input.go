@@ -38,7 +38,8 @@ type (
 	Ack struct {
 		Feed, N uint64
 		Marks   []chat.Mark
-		Now     bool // the reader waits until the cluster has decided that. No Note follows
+		Now     bool   // the reader waits until the cluster has decided that. No Note follows
+		Epoch   uint64 // of these events; 0: not known
 	}
 )
 

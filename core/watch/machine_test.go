@@ -95,6 +95,8 @@ func TestFeedFollowsARestore(t *testing.T) {
 		{Closing{Sub: 3, Why: replica.OtherHistory, Pos: at(3, 7)}, "left, ask s1 at 3/7, read"},
 		{Attached{Sub: 4, After: 2, Pos: at(3, 7)}, "began"},
 		{Ack{N: 4}, ""},
+		{Ack{N: 2, Epoch: 2}, ""},
+		{Ack{N: 2, Epoch: 3}, "acked, ack 2"},
 	})
 }
 

@@ -102,6 +102,7 @@ type Feed struct {
 	mu     sync.Mutex // of what a reader and the owner share
 	ready  []replica.Push
 	first  replica.Attached
+	epoch  uint64         // of the last event that Next has returned
 	anchor session.Anchor // only the owner changes it
 	err    error          // why there will be no more
 	bell   chan struct{}  // rung when one of these changes; one reader
@@ -166,6 +167,9 @@ func (f *Feed) Next(ctx context.Context) (replica.Push, error) {
 		f.mu.Lock()
 		if len(f.ready) > 0 {
 			p := f.ready[0]
+			if p.IsEvent() {
+				f.epoch = p.Pos.Epoch
+			}
 			if f.ready[0] = (replica.Push{}); len(f.ready) == 1 {
 				f.ready = f.ready[:0] // a reader that keeps up uses one place again and again
 			} else {
@@ -196,9 +200,13 @@ func (f *Feed) Attached() replica.Attached {
 	return f.first
 }
 
-// Ack says that everything up to event n is stored here, and the messages that marks name.
+// Ack says that everything up to event n is stored here, and the messages that marks name. It has no effect if the cluster
+// was restored after the last event that Next has returned.
 func (f *Feed) Ack(n uint64, marks ...chat.Mark) {
-	f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Marks: marks})
+	f.mu.Lock()
+	epoch := f.epoch
+	f.mu.Unlock()
+	f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Marks: marks, Epoch: epoch})
 }
 
 // Settle waits until the cluster has decided that this device has everything up to event n: then there is room in its queue,

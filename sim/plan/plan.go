@@ -7,6 +7,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -102,6 +103,8 @@ type Knobs struct {
 	BroadcastBytes int `json:"broadcast_bytes,omitempty"` // as in replica.Config. It is so low that a room of three counts as large
 
 	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config
+
+	Sizes chat.Sizes `json:"sizes,omitzero"`
 }
 
 // Op is one thing that a client does when it has done the one before.
@@ -191,6 +194,11 @@ func (p *Plan) Settings() chat.Settings {
 		set.MinPassword, set.BackupEverySec = 10, 24*3600
 	}
 	return set
+}
+
+// Has says that the plan has a fault of this kind.
+func (p *Plan) Has(kind FaultKind) bool {
+	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
 }
 
 // HasErasure says that purges come soon, so that a world can wait for them.

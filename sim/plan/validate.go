@@ -126,7 +126,7 @@ func (k *Knobs) check() error {
 	case k.DriftPpm < 0 || k.DriftPpm > 100_000:
 		return fmt.Errorf("knobs: drift of %d ppm, want 0 to 100000", k.DriftPpm)
 	}
-	return nil
+	return k.Sizes.Check()
 }
 
 func (n *Network) check() error {

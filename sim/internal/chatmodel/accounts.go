@@ -345,6 +345,8 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 	case same != nil:
 	case by != nil && m.at.Level >= chat.Teams && m.settings.reached("max-invites", own):
 		return refusal(chat.TooManyOwnInvites)
+	case count(m.invites, func(v *invite) bool { return v.open(Now, m.at.Time) }) >= m.sizes.Invites:
+		return refusal(chat.TooManyInvites)
 	default:
 		v := &invite{hash: c.Hash, by: by, admin: c.Admin, guest: c.Guest, expires: m.at.Time + c.LifeNs}
 		v.uses.set(m.at.Index, c.Uses)

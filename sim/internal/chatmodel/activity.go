@@ -19,13 +19,6 @@ func Emoji() []string {
 	return []string{"\u2764\ufe0f", "\u2764", "👍", "👍🏽", "🎉", "1\ufe0f\u20e3", "🇳🇿", "👩\u200d💻"}
 }
 
-// What a thread keeps and an activity shows.
-const (
-	keptReplies   = 32
-	shownRepliers = 5
-	shownReactors = 20
-)
-
 // activity is what is attached to a message from one entry on. It never changes: a command makes a new one.
 type activity struct {
 	since     uint64
@@ -330,7 +323,7 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	for _, emoji := range t.emoji {
 		all := t.reactors(emoji)
 		r := chat.Reaction{Emoji: emoji, Count: len(all), Mine: slices.Contains(all, a)}
-		for _, by := range all[:min(len(all), shownReactors)] {
+		for _, by := range all[:min(len(all), m.sizes.ShownReactors)] {
 			r.Names = append(r.Names, by.shownName(pos))
 		}
 		shown.Reactions = append(shown.Reactions, r)
@@ -340,8 +333,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	}
 	shown.Following = shown.Read != 0
 	var repliers []chat.UID
-	for _, reply := range slices.Backward(t.replies[max(0, len(t.replies)-keptReplies):]) {
-		if len(repliers) < shownRepliers && !slices.Contains(repliers, reply.Author) {
+	for _, reply := range slices.Backward(t.replies[max(0, len(t.replies)-m.sizes.KeptNumbers):]) {
+		if len(repliers) < m.sizes.ShownRepliers && !slices.Contains(repliers, reply.Author) {
 			repliers, shown.Repliers = append(repliers, reply.Author), append(shown.Repliers, m.authorName(reply.Author, pos))
 		}
 		if shown.Following && reply.Seq > shown.Read && reply.Author != a.UID {

@@ -12,9 +12,6 @@ import (
 
 // Which messages notify whom, by core/chat/rules/notifications.md. The checker "notifications" holds what servers send to that.
 
-// How many alerts an account keeps for one conversation or thread, and in all.
-const keptInPlace, keptAlerts = 16, 256
-
 // Alert is a message that is to notify an account, until it is read, taken back or crowded out.
 type Alert struct {
 	*Message
@@ -159,7 +156,7 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 	if m.Unwanted(alert, Now) != "" {
 		return
 	}
-	if old := a.crowdedOut(alert); old != nil {
+	if old := m.crowdedOut(a, alert); old != nil {
 		m.observer.Met(coverage.AlertCrowdedOut)
 		old.until = msg.Index
 	}
@@ -168,11 +165,11 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 }
 
 // crowdedOut is the alert that must make room for a new one, or nil. The oldest stays, and so does the oldest that no device has got.
-func (a *Account) crowdedOut(next *Alert) *Alert {
+func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
 	waiting := a.WaitingAlerts()
 	full := filter(waiting, func(other *Alert) bool { return other.Member == next.Member && other.root() == next.root() })
-	if len(full) < keptInPlace {
-		if full = waiting; len(full) < keptAlerts {
+	if len(full) < m.sizes.AlertsInPlace {
+		if full = waiting; len(full) < m.sizes.Alerts {
 			return nil
 		}
 	}
@@ -227,7 +224,7 @@ func (m *Model) Badge(a *Account, pos uint64) (n uint64) {
 		switch member := v.Member(a, pos); {
 		case member == nil, member.level.at(pos) == chat.NotifyNothing, v.IsDirect() && a.Blocks(v.Partner(a), pos):
 		case member.hearsEverything(pos):
-			n += max(member.unread(pos)-member.unreadReplies(pos), member.counts.at(pos).mentions)
+			n += max(member.unread(pos)-m.unreadReplies(member, pos), member.counts.at(pos).mentions)
 		default:
 			n += member.counts.at(pos).mentions
 		}

@@ -126,7 +126,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		c := member.counts.at(pos)
 		s.Member, s.Owner, s.Read, s.Unread, s.Mentions = true, member.owner.at(pos), c.read, member.unread(pos), c.mentions
 		s.Added = !s.Group && member.inviter() != nil && c.read <= member.Joined+when(v.Private, uint64(1))
-		if s.UnreadReplies = member.unreadReplies(pos); s.UnreadReplies > 0 {
+		if s.UnreadReplies = m.unreadReplies(member, pos); s.UnreadReplies > 0 {
 			m.observer.Met(coverage.RepliesUnread)
 		}
 	}

@@ -25,12 +25,9 @@ func Carried(c chat.Post) chat.Command {
 	return cmd
 }
 
-// Commanded returns the entry in which the command with a key took effect, or 0.
-func (p *Program) Commanded(key chat.PostKey) uint64 { return p.commands[key] }
-
-// RepeatedResult returns the result of a command whose key has taken effect before.
-func (m *Model) RepeatedResult(p *Program, key chat.PostKey) chat.Result {
-	first := m.entry(p.commands[key]).result
+// RepeatedResult returns the result of a post whose key has taken effect before, in that entry.
+func (m *Model) RepeatedResult(p *Program, index uint64) chat.Result {
+	first := m.entry(index).result
 	return m.PostResult(&Message{Message: chat.Message{Author: p.Account.UID, Conversation: first.Conversation, Seq: max(first.Seq, 1)}})
 }
 
@@ -48,8 +45,6 @@ func mayBeCarried(cmd chat.Command) bool {
 func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome) chat.Result {
 	cmd, d := Carried(c), &Device{Account: p.Account}
 	switch {
-	case p.Commanded(c.Key) != 0:
-		return m.RepeatedResult(p, c.Key)
 	case p.Room == nil && p.Account.Suspended, p.Room != nil && p.Maker().Suspended:
 		return refusal(chat.Suspended)
 	case p.Room != nil || !mayBeCarried(cmd):
@@ -64,10 +59,7 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 	if _, sends := cmd.(chat.Send); sends {
 		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
 	}
-	if p.commands == nil {
-		p.commands = map[chat.PostKey]uint64{}
-	}
-	p.commands[c.Key] = m.at.Index
+	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
 	m.observer.Met(coverage.BotCommanded)
 	return r

@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 )
 
-// An account's choices, by core/chat/rules/conversations.md. No world has the thousand at which they are refused.
+// An account's choices, by core/chat/rules/conversations.md.
 
 func (a *Account) choicesAt(pos uint64) []chat.Choice {
 	if list := a.choices.at(pos); list != nil {
@@ -23,6 +23,8 @@ func (m *Model) setChoice(by *Account, c chat.SetChoice) chat.Result {
 	list := slices.Clone(by.choicesAt(Now))
 	if i := slices.IndexFunc(list, func(old chat.Choice) bool { return old.Key == c.Key }); i >= 0 {
 		list[i].Value = c.Value
+	} else if c.Value != "" && len(list) >= m.sizes.Choices {
+		return refusal(chat.TooManyChoices)
 	} else {
 		list = append(list, chat.Choice(c))
 	}

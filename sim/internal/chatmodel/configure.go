@@ -13,10 +13,7 @@ import (
 
 // Names of rooms, renames, unarchiving and shared histories, by core/chat/rules/conversations.md.
 
-const (
-	maxOldNames  = 20
-	sharedNotice = "let all members read the room's history"
-)
+const sharedNotice = "let all members read the room's history"
 
 // oldName is an earlier name of a room, while it leads there.
 type oldName struct {
@@ -117,8 +114,8 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 		return "", refusal(chat.NotAllowed)
 	case bearer != nil && bearer != v:
 		return "", refusal(chat.NameTaken)
-	case bearer == nil && len(v.OldNames(Now)) >= maxOldNames:
-		return "", chat.Result{Code: chat.TooManyNames, Label: fmt.Sprint("old-names=", maxOldNames)}
+	case bearer == nil && len(v.OldNames(Now)) >= m.sizes.OldNames:
+		return "", chat.Result{Code: chat.TooManyNames, Label: fmt.Sprint("old-names=", m.sizes.OldNames)}
 	}
 	m.freeName(v, name)
 	if lower(name) != v.key.now() {

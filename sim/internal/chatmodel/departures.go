@@ -106,6 +106,8 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 		return refusal(chat.NotAllowed)
 	case cmp.Or(m.Holder(c.Hash, Now), p) != p:
 		return refusal(chat.BadToken)
+	case p.Maker() != by && m.hasAllHooks(by):
+		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	case renews:
 		m.setToken(p, c.Hash)
 	}

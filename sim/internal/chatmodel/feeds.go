@@ -24,7 +24,7 @@ func (f *feed) Length(pos uint64) uint64 {
 
 // hasSpace says that a feed is not long: rooms and edits write into it.
 func (m *Model) hasSpace(a *Account) bool {
-	return a.Waiting() < 256 && 2*a.Waiting() < uint64(m.settings.maxQueue)
+	return a.Waiting() < uint64(m.sizes.RoomQueue) && 2*a.Waiting() < uint64(m.settings.maxQueue)
 }
 
 func (member *Membership) upToDate() bool { return member.announced && member.fed == member.In.Last() }
@@ -143,17 +143,17 @@ func (m *Model) hear(c chat.Heard) {
 	}
 }
 
-// dropAcknowledged drops the events that all open devices have, 256 at a time. From level Upkeep on, each account does so
-// up to 254 events later.
+// dropAcknowledged drops the events that all open devices have, some blocks of 16 at a time. From level Upkeep on, each account does so
+// up to a step later.
 func (m *Model) dropAcknowledged(a *Account) {
-	all := a.cursor.now()
+	all, step := a.cursor.now(), 16*uint64(m.sizes.TrimmedBlocks)
 	for _, d := range a.Devices {
 		all = min(all, m.cursorOf(d, Now))
 	}
 	if m.Level() >= chat.Upkeep {
-		all -= min(all, uint64(a.UID)%255)
+		all -= min(all, uint64(a.UID)%(step-1))
 	}
-	a.dropped.set(m.at.Index, max(all/256*256, a.dropped.now()))
+	a.dropped.set(m.at.Index, max(all/step*step, a.dropped.now()))
 }
 
 // Stored looks at an event that a server is about to store.

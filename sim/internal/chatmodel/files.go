@@ -120,7 +120,7 @@ func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
 	}
 	r := cmp.Or(refusal(cmp.Or(when(a != nil && !a.has(pos), chat.NoSuchUser), when(size == 0, chat.Empty))),
 		exceeds("max-file", 0, chat.TooLarge), when(a != nil, exceeds("file-quota", own, chat.Quota)), exceeds("file-quota-cluster", all, chat.Quota),
-		when(waiting >= 100, chat.Result{Code: chat.Quota, Label: "waiting-files=100"}))
+		when(waiting >= int64(m.sizes.WaitingFiles), chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(m.sizes.WaitingFiles)}))
 	if r.Code == chat.Quota {
 		m.observer.Met(coverage.FileOverQuota)
 	}

@@ -164,7 +164,7 @@ func (m *Model) replyLate(root *subject, msg *Message) {
 			root.follow(a, msg.Seq)
 		}
 	}
-	kept := root.replies[max(len(root.replies)-keptReplies, 0):]
+	kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 	for i, f := range root.followers {
 		if f.read != 0 && first(kept, func(r *Message) bool { return r.Seq > f.read && r.Author != f.account.UID }) == nil {
 			root.followers[i].read = msg.Seq

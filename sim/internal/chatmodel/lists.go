@@ -19,9 +19,6 @@ type listed struct {
 	*Message
 }
 
-// manyMentioned is how many members a message must mention to be listed once for all of them.
-const manyMentioned = 64
-
 // listMention puts a message on an account's list of mentions, or takes it off. shared says that it is listed once for many.
 func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	switch had := a.mentionIn(msg); {
@@ -39,7 +36,7 @@ func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 // count it: former members lose it.
 func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Account) {
 	all := slices.Concat(gained, kept)
-	shared := m.at.Level >= chat.Upkeep && len(all) >= manyMentioned
+	shared := m.at.Level >= chat.Upkeep && len(all) >= m.sizes.ManyMentioned
 	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool { return slices.Contains(v.mentionedWithMany, a) })
 	for _, a := range when(anew, v.mentionedWithMany) {
 		if had := a.mentionIn(msg); had != nil && had.onlyShared && !slices.Contains(all, a) {

@@ -27,6 +27,7 @@ type Model struct {
 
 	level    past[uint8]
 	settings settings
+	sizes    chat.Sizes
 
 	accounts      []*Account // deleted ones too, by uid
 	devices       map[chat.DeviceID]*Device
@@ -79,8 +80,8 @@ const (
 )
 
 // New makes the model of a cluster that is founded with these settings.
-func New(founded chat.Settings, o Observer) *Model {
-	m := &Model{observer: o, settings: newSettings(founded), devices: map[chat.DeviceID]*Device{}}
+func New(founded chat.Settings, sizes chat.Sizes, o Observer) *Model {
+	m := &Model{observer: o, settings: newSettings(founded), sizes: withDefaults(sizes), devices: map[chat.DeviceID]*Device{}}
 	m.level.set(0, chat.FirstLevel)
 	if founded.InviteOnly {
 		m.level.set(0, chat.Administrators)

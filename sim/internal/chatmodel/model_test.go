@@ -55,7 +55,7 @@ func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome))
 // inPrivateRoom has ann write "first" to bob in a private room, as message 2 and entry 6.
 func inPrivateRoom() *log {
 	l := &log{state: chat.New(chat.DefaultSettings())}
-	l.model = chatmodel.New(chat.DefaultSettings(), l)
+	l.model = chatmodel.New(chat.DefaultSettings(), chat.Sizes{}, l)
 	l.run(chat.DeviceID{}, chat.Raise{Level: chat.Teams}, nil)
 	l.run(ann, chat.Signup{Name: "ann"}, nil)
 	l.run(bob, chat.Signup{Name: "bob"}, nil)

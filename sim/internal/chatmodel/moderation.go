@@ -106,9 +106,8 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 	return m.rewrite(e, msg, Edit{remover: by})
 }
 
-// reportMessage leaves out the thousand reports of the whole cluster: no world has so many.
 func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.Result {
-	const longestReason, mostOwn = 500, 50
+	const longestReason = 500
 	msg, code := m.readable(by, c.In, c.Seq)
 	if code == chat.OK {
 		code = cmp.Or(refuseTextless(e, msg), when(msg.Author == by.UID, chat.Yourself), when(len(c.Reason) > longestReason, chat.TooLarge),
@@ -118,8 +117,10 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	case code != chat.OK:
 		return refusal(code)
 	case first(own, func(r *report) bool { return r.of == msg }) != nil:
-	case len(own) >= mostOwn:
-		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("own-reports=", mostOwn)}
+	case len(own) >= m.sizes.OwnReports:
+		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("own-reports=", m.sizes.OwnReports)}
+	case count(m.reports, func(r *report) bool { return r.has(Now) }) >= m.sizes.Reports:
+		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("reports=", m.sizes.Reports)}
 	default:
 		m.observer.Met(coverage.MessageReported)
 		if m.reported(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).isWarned) != nil {

@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Webhooks, bots and their posts, by docs/programming/webhooks.md and docs/programming/bots.md. No world has the thousand posts after which a key is forgotten.
+// Webhooks, bots and their posts, by docs/programming/webhooks.md and docs/programming/bots.md.
 
 // Program is a webhook, a bot or an imported integration.
 type Program struct {
@@ -22,8 +22,12 @@ type Program struct {
 	date     int64
 	token    past[chat.InviteHash] // zero: it has none
 	lastDate past[int64]
-	posts    map[chat.PostKey]*Message // looked up only
-	commands map[chat.PostKey]uint64   // the entries of the posts with a command; looked up only
+	posts    []storedPost // all that have taken effect, also those whose keys are forgotten
+}
+
+type storedPost struct {
+	key   chat.PostKey
+	index uint64
 }
 
 const hookNotice = "added the webhook "
@@ -49,8 +53,23 @@ func (m *Model) Hooks(pos uint64) []*Program {
 	return filter(m.programs, func(p *Program) bool { return p.Room != nil && p.hasToken(pos) })
 }
 
-// Posted finds the message that the program has stored under a key, or gives nil.
-func (p *Program) Posted(key chat.PostKey) *Message { return p.posts[key] }
+// Posted lists the entries in which a post with a key took effect. There are several only if the key was forgotten in between.
+func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
+	for _, post := range p.posts {
+		if post.key == key {
+			entries = append(entries, post.index)
+		}
+	}
+	return entries
+}
+
+// forgotten is the entry of the last post whose key is no longer kept, or 0.
+func (m *Model) forgotten(p *Program) uint64 {
+	if n := len(p.posts) - m.sizes.KeptPosts; n > 0 {
+		return p.posts[n-1].index
+	}
+	return 0
+}
 
 // IsProgram says that the account is a bot, or only stands over the messages of a program.
 func (a *Account) IsProgram() bool { return a.program != nil }
@@ -87,7 +106,7 @@ func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []c
 }
 
 func (m *Model) markProgram(a *Account, hash chat.InviteHash) *Program {
-	a.program = &Program{Account: a, posts: map[chat.PostKey]*Message{}}
+	a.program = &Program{Account: a}
 	m.programs = append(m.programs, a.program)
 	m.setToken(a.program, hash)
 	return a.program
@@ -113,9 +132,16 @@ func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
 	return member != nil && member.owner.at(pos)
 }
 
-// createHook leaves out the thousand webhooks of one maker: no world has so many.
+// hasAllHooks counts revoked webhooks too.
+func (m *Model) hasAllHooks(a *Account) bool {
+	return count(m.programs, func(p *Program) bool { return p.Room != nil && p.Maker() == a }) >= m.sizes.OwnHooks
+}
+
+func tooManyHooks(label string, most int) chat.Result {
+	return chat.Result{Code: chat.TooManyHooks, Label: fmt.Sprint(label, most)}
+}
+
 func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
-	const mostInRoom = 20
 	v := m.room(c.Room, Now)
 	switch {
 	case !v.readableBy(by, Now) || v.archived.now():
@@ -128,8 +154,10 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 		return refusal(chat.BadName)
 	case !m.isFreeToken(c.Hash):
 		return refusal(chat.BadToken)
-	case count(m.Hooks(Now), func(p *Program) bool { return p.Room == v }) >= mostInRoom:
-		return chat.Result{Code: chat.TooManyHooks, Label: fmt.Sprint("room-hooks=", mostInRoom)}
+	case count(m.Hooks(Now), func(p *Program) bool { return p.Room == v }) >= m.sizes.RoomHooks:
+		return tooManyHooks("room-hooks=", m.sizes.RoomHooks)
+	case m.hasAllHooks(by):
+		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	}
 	m.observer.Met(coverage.HookCreated)
 	p := m.markProgram(m.addAuthor(c.Name), c.Hash)
@@ -233,11 +261,13 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 		m.observer.Met(coverage.PostRefusedInLog)
 		return refusal(chat.NoSuchHook)
 	}
-	if c.Command != "" {
+	switch last := slices.Max(append(p.Posted(c.Key), 0)); {
+	case last > m.forgotten(p):
+		return m.RepeatedResult(p, last)
+	case c.Since < m.forgotten(p):
+		return refusal(chat.Retry)
+	case c.Command != "":
 		return m.runCarried(e, p, c, outcome)
-	}
-	if msg := p.Posted(c.Key); msg != nil {
-		return m.PostResult(msg)
 	}
 	answerable, spent := p.Account, &p.Account.day
 	if p.Room != nil {
@@ -253,7 +283,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 		return r
 	}
 	m.observer.Met(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))
-	p.posts[c.Key] = m.want.message
+	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
 	return m.PostResult(m.want.message)
 }

@@ -213,7 +213,7 @@ func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOve
 	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil }),
 		Private: v.privateAt(pos) || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos), Importing: v.Importing(pos)}
 	for _, a := range m.owners(v, pos) {
-		if a != but && len(r.Owners) < 5 {
+		if a != but && len(r.Owners) < m.sizes.ShownOwners {
 			r.Owners = append(r.Owners, a.Name)
 		}
 	}

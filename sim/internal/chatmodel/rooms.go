@@ -311,7 +311,7 @@ func (m *Model) endMembership(member *Membership) {
 
 func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 	if c.Name == "" {
-		r.Seq = m.archiveAll(func(v *Conversation) bool {
+		r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool {
 			return len(v.Members) == 0 && !v.IsGeneral() && (v.Creator == nil || !v.Creator.Lives())
 		})
 		return r
@@ -323,14 +323,14 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 	}
 	theirs := func(v *Conversation) bool { return v.createdBy(meant) }
 	spares := m.at.Level >= chat.Upkeep && !c.Spam
-	r.Seq = m.archiveAll(func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
+	r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
 	for _, v := range filter(m.rooms, theirs) {
 		if spares && (v.IsGroup() || v.Private && v.Last() > 1) {
 			reader := first(v.Members, func(member *Membership) bool { return member.invitedBy(meant) && !member.hasWritten() })
-			r.Queued += when(v.Active(Now) || reader != nil, uint64(1))
+			r.Queued += when(v.IsGroup() && v.Active(Now) || reader != nil, uint64(1))
 			continue
 		}
-		r.Discarded += m.dismissSilent(v.Members, true, func(member *Membership) bool { return member.invitedBy(meant) })
+		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-int(r.Seq+r.Discarded), true, func(member *Membership) bool { return member.invitedBy(meant) })
 	}
 	return r
 }
@@ -344,7 +344,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 		return m.at.Level >= chat.Upkeep && member.In.IsGroup() && member.In.Active(Now)
 	}
 	spared := count(by.rooms, func(member *Membership) bool { return stays(member) && member.invitedBy(meant) && !member.hasWritten() })
-	return chat.Result{Queued: uint64(spared), Discarded: m.dismissSilent(by.rooms, false, func(member *Membership) bool {
+	return chat.Result{Queued: uint64(spared), Discarded: m.dismissSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
 		return member.invitedBy(meant) && !stays(member) || c.InvitedBy == "" && !member.In.Active(Now)
 	})}
 }
@@ -365,8 +365,9 @@ func (member *Membership) invitedBy(accounts []*Account) bool {
 }
 
 // dismissSilent ends those memberships that are due and have no message, and counts them.
-func (m *Model) dismissSilent(list []*Membership, removed bool, due func(*Membership) bool) uint64 {
+func (m *Model) dismissSilent(list []*Membership, most int, removed bool, due func(*Membership) bool) uint64 {
 	list = filter(list, func(member *Membership) bool { return due(member) && !member.hasWritten() })
+	list = list[:min(len(list), most)]
 	for _, member := range list {
 		m.observer.Met(coverage.InvitationUndone)
 		m.dismiss(member, removed)
@@ -374,8 +375,12 @@ func (m *Model) dismissSilent(list []*Membership, removed bool, due func(*Member
 	return uint64(len(list))
 }
 
-func (m *Model) archiveAll(due func(*Conversation) bool) uint64 {
+func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 	list := filter(m.rooms, func(v *Conversation) bool { return v.Active(Now) && due(v) })
+	if len(list) > most {
+		slices.SortFunc(list, func(a, b *Conversation) int { return cmp.Compare(lower(a.Name), lower(b.Name)) })
+		list = list[:most]
+	}
 	for _, v := range list {
 		m.observer.Met(coverage.RoomsCleaned)
 		m.archive(v)
@@ -386,6 +391,6 @@ func (m *Model) archiveAll(due func(*Conversation) bool) uint64 {
 // archiveExcess follows the deletion of an account that has more active rooms than the limit, also where that is off.
 func (m *Model) archiveExcess(a *Account) {
 	if m.at.Level >= chat.Teams && m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
-		m.archiveAll(func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
+		m.archiveAll(len(m.rooms), func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
 	}
 }

@@ -8,12 +8,6 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What core/chat/rules/rooms.md says that a read mark keeps.
-const (
-	keptOwn      = 32
-	keptMentions = 128 // from level Teams on; below, keptOwn
-)
-
 // readMark is how far a member has read.
 type readMark struct {
 	read     uint64
@@ -26,7 +20,7 @@ type readMark struct {
 // counts are the mark, and what stands behind it.
 type counts struct {
 	read, own, mentions uint64
-	ownReplies          uint64 // those of the kept own messages that are shown only in threads
+	ownReplies          *[]uint64 // those of the kept own messages that are shown only in threads; nil: none
 }
 
 func (member *Membership) hasWritten() bool { return len(member.own) > 0 }
@@ -44,9 +38,31 @@ func (member *Membership) unread(pos uint64) uint64 {
 }
 
 // unreadReplies counts those of them that are shown only in threads. Own replies whose numbers the mark does not keep count too.
-func (member *Membership) unreadReplies(pos uint64) uint64 {
+func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	v, c := member.In, member.counts.at(pos)
-	return min(v.hiddenUpTo(v.lastAt(pos))-v.hiddenUpTo(c.read)-c.ownReplies, member.unread(pos))
+	last := v.lastAt(pos)
+	from := v.beforeLastRuns(c.read, last, m.sizes.KeptRuns)
+	n := v.hiddenUpTo(last) - v.hiddenUpTo(from)
+	if c.ownReplies != nil {
+		n -= uint64(count(*c.ownReplies, func(seq uint64) bool { return seq > from }))
+	}
+	return min(n, member.unread(pos))
+}
+
+// beforeLastRuns returns the number before the last so many runs of replies among the messages after+1…last, or else after.
+func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
+	if v.hiddenUpTo(last)-v.hiddenUpTo(after) <= uint64(runs) {
+		return after
+	}
+	for seq := last - 1; seq > after; seq-- {
+		if v.Messages[seq].Placement == chat.InThread && v.Messages[seq-1].Placement != chat.InThread {
+			runs--
+		}
+		if runs == 0 {
+			return seq
+		}
+	}
+	return after
 }
 
 // recount follows each change of a readMark.
@@ -55,10 +71,17 @@ func (m *Model) recount(member *Membership) {
 		i, _ := slices.BinarySearch(list, member.read+1)
 		return uint64(len(list) - i)
 	}
-	replies := count(member.own, func(seq uint64) bool {
-		return seq > member.read && member.In.Messages[seq-1].Placement == chat.InThread
-	})
-	member.counts.set(m.at.Index, counts{member.read, behind(member.own) + member.older, behind(member.mentions), uint64(replies)})
+	var replies []uint64
+	for _, seq := range member.own {
+		if seq > member.read && member.In.Messages[seq-1].Placement == chat.InThread {
+			replies = append(replies, seq)
+		}
+	}
+	kept := member.counts.now().ownReplies // the same list must not count as a change
+	if kept == nil || !slices.Equal(*kept, replies) {
+		kept = when(replies != nil, &replies)
+	}
+	member.counts.set(m.at.Index, counts{member.read, behind(member.own) + member.older, behind(member.mentions), kept})
 }
 
 // countChanged notes that devices which ask for it are to be told a count anew.
@@ -70,7 +93,7 @@ func (m *Model) countChanged(a *Account, id chat.ConversationID) {
 
 // wrote notes that the last message is the member's own.
 func (m *Model) wrote(member *Membership) {
-	if member.own = append(member.own, member.In.Last()); len(member.own) > keptOwn {
+	if member.own = append(member.own, member.In.Last()); len(member.own) > m.sizes.KeptNumbers {
 		switch dropped := member.own[0]; {
 		case member.older > 0:
 			member.older++
@@ -105,9 +128,16 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	seq := min(max(c.Seq, v.firstUnshared(by, Now)-1), v.Last())
 	if seq != member.read && c.Back == (seq < member.read) {
 		if m.at.Level >= chat.Teams && (c.Back || member.older > 0) {
-			if gaveUp && !member.suffices(evidence, seq) {
+			if gaveUp && !m.suffices(member, evidence, seq) {
 				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configured, v.erased.changed(), m.level.changed())
 				return refusal(chat.Retry)
+			}
+			if !m.keepsAllOwn(member, seq) {
+				seq = m.countedFrom(evidence, seq)
+			}
+			if c.Back && seq > member.read { // the count has not even reached the mark
+				m.countChanged(by, v.ID)
+				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
 			member.older = uint64(count(v.Messages[seq:], func(msg *Message) bool { return msg.Author == by.UID && !member.KeepsOwn(msg.Seq) }))
 			if member.older > 0 {
@@ -121,19 +151,30 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	return chat.Result{Conversation: v.ID, Seq: member.read}
 }
 
+// countedFrom is where the leader's count for a mark at seq begins: it reads only so many messages.
+func (m *Model) countedFrom(counted chat.OwnCount, seq uint64) uint64 {
+	return max(seq, counted.To-min(counted.To, uint64(m.sizes.Counted)))
+}
+
+// keepsAllOwn says that the mark alone shows that it has all own messages behind seq, so that no count is needed.
+func (m *Model) keepsAllOwn(member *Membership, seq uint64) bool {
+	sinceJoin := !member.In.IsDirect() && seq >= member.Joined && len(member.own) < m.sizes.KeptNumbers
+	return sinceJoin || len(member.own) > 0 && member.own[0] <= seq+1
+}
+
 // suffices says that the leader has counted from seq on, and that the mark keeps all own messages that came later.
-func (member *Membership) suffices(counted chat.OwnCount, seq uint64) bool {
-	overtaken := len(member.own) == keptOwn && member.own[0] > counted.To
-	return counted.Conversation == member.In.ID && counted.After == seq && counted.To >= member.Joined && !overtaken
+func (m *Model) suffices(member *Membership, counted chat.OwnCount, seq uint64) bool {
+	overtaken := len(member.own) == m.sizes.KeptNumbers && member.own[0] > counted.To
+	return counted.Conversation == member.In.ID && counted.After == m.countedFrom(counted, seq) && counted.To >= member.Joined && !overtaken
 }
 
 // countMentions counts a message for the members whom its present text addresses. quoted is whom it answers, or nil. The others lose
 // the mention, unless the text cannot tell whom it has mentioned.
 func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted *Account) {
 	seq, body := msg.Seq, msg.At(Now).Body
-	kept, names := keptMentions, mentioned(prose(body))
+	kept, names := m.sizes.KeptMentions, mentioned(prose(body))
 	if m.at.Level < chat.Teams {
-		kept, names = keptOwn, mentioned(body)
+		kept, names = m.sizes.KeptNumbers, mentioned(body)
 	}
 	says := func(word string) bool { return m.at.Level >= chat.Teams && slices.Contains(names, word) }
 	everybody := says("channel") || says("everyone")

@@ -27,6 +27,8 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 			return m.tellAdministrators("Resolved: " + text)
 		}
 	case c.Text == "" || known:
+	case len(m.warnings) >= m.sizes.Warnings:
+		return refusal(chat.TooLarge)
 	case !somebody:
 		return refusal(chat.NoSuchUser)
 	default:

@@ -55,8 +55,8 @@ type Decision struct {
 }
 
 func newLedger(k *Checks) Ledger {
-	settings := k.w.Plan().Settings()
-	return Ledger{Chat: chat.New(settings), Model: chatmodel.New(settings, modelObserver{k}), Devices: map[session.DeviceID]*Device{},
+	settings, sizes := k.w.Plan().Settings(), k.w.Plan().Knobs.Sizes
+	return Ledger{Chat: chat.NewSized(settings, sizes), Model: chatmodel.New(settings, sizes, modelObserver{k}), Devices: map[session.DeviceID]*Device{},
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
 }
 

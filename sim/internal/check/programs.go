@@ -73,12 +73,29 @@ func (k *Checks) programApplied(a Applied) {
 		if !slices.ContainsFunc(k.posts, sent) {
 			k.fail(ofPrograms, "a post is stored with a text that nobody has sent with its token and key\nit is entry %d", a.Entry.Index)
 		}
-		binary.BigEndian.PutUint64(c.Key[8:], uint64(result.UID)) // a key is the program's, and a token may have been another's
+		c.Key = k.storedKey(c, uint64(a.Entry.Index))
 		if l.Model.Holder(c.Hash, uint64(a.Entry.Index)).Room != nil {
 			c.To = ""
 		}
 		k.operated = append(k.operated, OperatorCommand{transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}), a.Entry.Index, result})
 	}
+}
+
+// storedKey demands that no call takes effect twice, even if its key is forgotten meanwhile. It returns a key for the judge, who
+// forgets none, and does not know that a token may have been another program's.
+func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
+	p, calls := k.Ledger.Model.Holder(c.Hash, at), 0
+	for _, q := range k.posts {
+		if q.Key == c.Key {
+			calls++
+		}
+	}
+	stored := p.Posted(c.Key)
+	if len(stored) > calls {
+		k.fail(ofPrograms, "a post is stored more often than it was sent\nit is in the entries %v", stored)
+	}
+	binary.BigEndian.PutUint64(c.Key[8:], uint64(len(stored)-1)<<32|uint64(p.Account.UID))
+	return c.Key
 }
 
 func (k *Checks) postAnswered(a Answer) {
@@ -117,10 +134,10 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	if p == nil {
 		return "takes a token that is revoked"
 	}
-	switch msg := p.Posted(q.Key); {
-	case msg == nil:
+	switch msg := m.MessageOf(pos); {
+	case len(p.Posted(q.Key)) == 0:
 		return "acknowledges a post that is not stored"
-	case r.Result != m.PostResult(msg), msg.Index != pos:
+	case msg == nil, r.Result != m.PostResult(msg), !slices.Contains(p.Posted(q.Key), pos):
 		return "acknowledges a post with the place of another message"
 	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
 		return "calls a post new that was stored before it came"
@@ -142,13 +159,13 @@ func carries(c chat.Post, q replica.Post) bool {
 func (k *Checks) carriedApplied(a Applied, c chat.Post) {
 	at := uint64(a.Entry.Index)
 	bot := k.Ledger.Model.Holder(c.Hash, at)
-	if bot.Commanded(c.Key) != at {
+	if !slices.Contains(bot.Posted(c.Key), at) {
 		return
 	}
 	if !slices.ContainsFunc(k.posts, func(q replica.Post) bool { return carries(c, q) }) {
 		k.fail(ofPrograms, "a command takes effect that nobody has sent with its token and key\nit is entry %d", at)
 	}
-	binary.BigEndian.PutUint64(c.Key[8:], uint64(bot.Account.UID))
+	c.Key = k.storedKey(c, at)
 	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.Carried(c)})
 	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 }
@@ -166,9 +183,9 @@ func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
 	case !r.Replayed && (!carries(c, q) || decided != r.Result || r.Pos.Index <= a.Call.applied):
 		return "answers a bot's command with another result than its entry has"
 	case r.Class == session.Rejected:
-	case bot == nil || !held || bot.Commanded(q.Key) != pos:
+	case bot == nil || !held || !slices.Contains(bot.Posted(q.Key), pos):
 		return "acknowledges a bot's command that has not taken effect there"
-	case r.Result != decided && r.Result != m.RepeatedResult(bot, q.Key):
+	case r.Result != decided && r.Result != m.RepeatedResult(bot, pos):
 		return "acknowledges a bot's command with the place of another message"
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)

@@ -36,6 +36,8 @@ type Cluster interface {
 	Leap(time.Duration)
 	// SubscriptionAt makes a valid subscription whose endpoint has a path.
 	SubscriptionAt(path string) chat.Subscribe
+	// Recalls says that people show old values again.
+	Recalls() bool
 	// Over says that the world has failed.
 	Over() bool
 }
@@ -66,6 +68,7 @@ type crowd struct {
 	queries []Order
 	serial  uint64 // makes texts, devices and feeds unique
 	left    int    // commands to give
+	memory  memory
 
 	conversational     bool // it also tries the rules of threads, reactions, groups and guests
 	untoldConversation []int
@@ -110,6 +113,10 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 			c.tellStory()
 		default:
 			c.mingle(5 + c.upTo(10))
+		}
+		if cluster.Recalls() && c.turn("old values", n) {
+			c.showOldValues()
+			c.showOldValues()
 		}
 	}
 	c.turn("end of chat", 0)
@@ -259,6 +266,7 @@ func (c *crowd) ask(name string, queries ...replica.Query) {
 // commit ends a round.
 func (c *crowd) commit() {
 	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Over() {
+		c.remember(c.orders, c.queries)
 		c.cluster.Commit(c.orders, c.upTo(12), c.queries)
 	}
 	c.orders, c.queries = nil, nil

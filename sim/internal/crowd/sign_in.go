@@ -39,12 +39,13 @@ type signInCrowd struct {
 	*crowd
 	world SignInCluster
 	used  map[string][]*proofs.Proof // by name; looked up only
+	shown map[string][]*proofs.Proof // on devices that were open afterwards; likewise
 }
 
 // RunSignIns lets a crowd give about so many commands. With allRules, it ends with a story that its moves do not reach.
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, allRules bool) {
 	c := &signInCrowd{&crowd{cluster: cluster, model: model, upTo: upTo, left: commands, all: true, serial: 1 << 48,
-		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{}}
+		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{}, map[string][]*proofs.Proof{}}
 	c.turn("sign-in", 0)
 	c.require(chat.NewestLevel)
 	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-devices", Value: pick(c.crowd, "3", "16")}} {
@@ -63,6 +64,10 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.getIn(name)
 		if c.turn("signed in", n) && c.account(name) != nil {
 			pick(c.crowd, moves...)(name)
+			c.showOldProof(name)
+			if c.world.Recalls() && c.oneIn(2) {
+				c.showOldValues()
+			}
 			c.ask(name, pick[replica.Query](c.crowd, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListInvites{}, replica.ListSettings{}))
 		}
 	}
@@ -84,6 +89,7 @@ func (c *signInCrowd) pos() uint64 {
 // run ends a round with these orders. Now and then the leader dies before it has answered them.
 func (c *signInCrowd) run(orders ...Order) {
 	c.left -= len(orders)
+	defer c.keepProofs(orders)
 	if c.oneIn(12) && !c.world.Over() {
 		c.world.Interrupt(orders, nil)
 		return

@@ -151,5 +151,10 @@ var faultFamilies = []faultFamily{
 		"rough-restores":     "The epilogue is to take devices through restores while old servers still answer.",
 		"meet-job":           "In the epilogue, commands are to interfere with a background job.",
 		"few-identifiers":    "Clients take keys and names from a small pool, so that these collide.",
+		"client-stall":       "The program on @ stalls, and then goes on with what it knew before.",
+		"old-values":         "People make old calls again, also with values that are used up or taken away.",
+		"one-account":        "People aim most of their commands at one account.",
+		"one-room":           "People aim most of their commands at one room.",
+		"one-message":        "People aim most of their commands at one message.",
 	}},
 }

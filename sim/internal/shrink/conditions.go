@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -36,6 +37,7 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *plan.Plan) { p.Older = nil })
 		resetFields(s, func(p *plan.Plan) *plan.Network { return &p.Network }, plan.PlainNetwork())
 		resetFields(s, func(p *plan.Plan) *plan.Knobs { return &p.Knobs }, plan.PlainKnobs())
+		resetFields(s, func(p *plan.Plan) *chat.Sizes { return &p.Knobs.Sizes }, chat.Sizes{})
 	}
 }
 

@@ -47,9 +47,9 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	for range 1 + r.UpTo(2) {
 		if r.UpTo(2) == 0 {
-			askServer(c.World, r, inviteOrRevoke(c.World, r))
+			c.World.AskServer(r, inviteOrRevoke(c.World, r))
 		} else {
-			askServer(c.World, r, chat.SetRole{Name: world.AccountName(op.To), Admin: r.UpTo(3) > 0})
+			c.World.AskServer(r, chat.SetRole{Name: world.AccountName(op.To), Admin: r.UpTo(3) > 0})
 		}
 	}
 }
@@ -57,11 +57,6 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 // askUpgrade is parleyd upgrade on some server: no command brings the levels above Rooms.
 func askUpgrade(w *world.World, r *plan.Roll) {
 	w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.NewestLevel}})
-}
-
-// askServer gives an operator's command to some server. Only the checker waits for the answer.
-func askServer(w *world.World, r *plan.Roll, cmd chat.Command) {
-	w.Servers[r.UpTo(len(w.Servers))].Operate(r, cmd)
 }
 
 func drawInvite(w *world.World, r *plan.Roll) chat.CreateInvite {
@@ -89,7 +84,7 @@ func isAdmin(c *world.Client) bool {
 func administer(c *world.Client, r *plan.Roll, op plan.Op) {
 	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
 	if !isAdmin(c) && r.UpTo(10) > 0 {
-		askServer(c.World, r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
+		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
 		return
 	}
 	if r.UpTo(4) == 0 {
@@ -123,10 +118,10 @@ func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
 	stolen.LifeNs = int64(time.Minute)
 	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash}, chat.SetPassword{Name: world.AccountName(c.Account), Hash: fmt.Sprint(check.OperatorSalt, op.ID)}}
 	askUpgrade(c.World, r)
-	askServer(c.World, r, drawInvite(c.World, r))
+	c.World.AskServer(r, drawInvite(c.World, r))
 	c.Submit(stolen, false, func(reply *replica.Reply, code string) {
 		later := c.Roll("thief", uint64(op.ID))
-		askServer(c.World, later, remedies[later.UpTo(len(remedies))])
+		c.World.AskServer(later, remedies[later.UpTo(len(remedies))])
 		c.Answered(reply, code)
 	})
 }

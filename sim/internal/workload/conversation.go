@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/crowd"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -76,6 +77,9 @@ func burst(c *world.Client, r *plan.Roll) int { return 1 + r.UpTo(min(4, c.World
 // meetingPlace is mostly the person's conversation with the most members, or a private room. It also gives a number there.
 func meetingPlace(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
 	v, kind := someConversation(c, r, r.UpTo(4) == 0), r.UpTo(5)
+	if c.World.Focused(crowd.OneMessage, r) {
+		return v, theMessage(v)
+	}
 	for _, other := range conversations(c) {
 		if member(c, other) != nil && other.Active(chatmodel.Now) && other.Last() > 0 &&
 			(kind < 2 && len(other.Members) > len(v.Members) || kind == 2 && other.Private) {
@@ -132,7 +136,7 @@ func react(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	if r.UpTo(24) == 0 {
-		askServer(c.World, r, chat.Set{Name: "max-reactions", Value: pick(r, "1", "2", "50")})
+		c.World.AskServer(r, chat.Set{Name: "max-reactions", Value: pick(r, "1", "2", "50")})
 	}
 	for range burst(c, r) {
 		if in := whereOrOld(c, r, v); r.UpTo(4) == 0 {

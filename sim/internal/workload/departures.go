@@ -40,11 +40,11 @@ func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 0:
 		c.Send(chat.TakeHook{ID: p.Account.UID, Hash: pick(r, drawToken(c, r), chat.InviteHash{})})
 	case kind == 1:
-		askServer(c.World, r, chat.Resume{Name: pick(r, a.Name, world.AccountName(op.To))})
+		c.World.AskServer(r, chat.Resume{Name: pick(r, a.Name, world.AccountName(op.To))})
 	case isAdmin(c) && account(c) != a:
 		c.Send(cmd)
 	default:
-		askServer(c.World, r, cmd)
+		c.World.AskServer(r, cmd)
 	}
 	c.AskAside(r, replica.ListBelongings{Name: a.Name})
 }

@@ -86,7 +86,7 @@ func endDevice(c *world.Client, r *plan.Roll, op plan.Op) {
 	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
 	switch rare := r.UpTo(10) == 0; {
 	case r.UpTo(3) == 0, cmd.Device == chat.DeviceID(own) && !cmd.All && !rare:
-		askServer(c.World, r, cmd)
+		c.World.AskServer(r, cmd)
 	case isAdmin(c) || rare:
 		c.Send(cmd)
 	default:
@@ -103,7 +103,7 @@ func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
 	if isAdmin(c) && op.To != c.Account {
 		c.Send(cmd)
 	} else {
-		askServer(c.World, r, cmd)
+		c.World.AskServer(r, cmd)
 	}
 }
 
@@ -130,6 +130,6 @@ func manageRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		if r.UpTo(4) > 0 {
 			cmd.Owner = world.AccountName(op.To)
 		}
-		askServer(c.World, r, cmd)
+		c.World.AskServer(r, cmd)
 	}
 }

@@ -72,7 +72,7 @@ func becomesAdmin(c *world.Client, r *plan.Roll) bool {
 	if isAdmin(c) || r.UpTo(12) == 0 {
 		return false
 	}
-	askServer(c.World, r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
+	c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
 	return true
 }
 
@@ -104,7 +104,7 @@ func previewAndGive(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd
 		return
 	}
 	pick(r, c.World.Servers...).Call(replica.Call{ID: r.Next(), Query: replica.PreviewForOperator{PreviewErasure: q}})
-	askServer(c.World, r, cmd)
+	c.World.AskServer(r, cmd)
 }
 
 // erase mostly takes an account that is deleted, or a room. A living account is then signed up anew.
@@ -132,7 +132,7 @@ func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
 	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Pins: true, Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
 	switch v, kind := someConversation(c, r, false), r.UpTo(8); {
 	case kind == 0:
-		askServer(c.World, r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
+		c.World.AskServer(r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
 	case kind < 4 || v.ID == 0:
 		previewAndGive(c, r, q, chat.SetRetention{Cluster: true, Seconds: q.Seconds})
 	default:

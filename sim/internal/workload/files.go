@@ -58,12 +58,12 @@ func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 
 func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(16) == 0 {
-		askServer(c.World, r, chat.Set{Name: "max-file", Value: pick(r, "12B", "100MiB", "100MiB")})
+		c.World.AskServer(r, chat.Set{Name: "max-file", Value: pick(r, "12B", "100MiB", "100MiB")})
 	} else if r.UpTo(12) == 0 {
-		askServer(c.World, r, chat.Set{Name: pick(r, "file-quota", "file-quota-cluster"), Value: pick(r, "30B", "200B", "off", "off")})
+		c.World.AskServer(r, chat.Set{Name: pick(r, "file-quota", "file-quota-cluster"), Value: pick(r, "30B", "200B", "off", "off")})
 	} else if r.UpTo(12) == 0 && c.World.Checks.Ledger.Chat.Level() >= chat.Upkeep {
-		askServer(c.World, r, chat.Set{Name: "guest-daily-files", Value: pick(r, "15B", "60B", "off")})
-		askServer(c.World, r, chat.SetRole{Name: world.AccountName(c.Account), Guest: true})
+		c.World.AskServer(r, chat.Set{Name: "guest-daily-files", Value: pick(r, "15B", "60B", "off")})
+		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Guest: true})
 	}
 	var list []world.Upload
 	for i := range r.LogUpTo(3) {

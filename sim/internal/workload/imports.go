@@ -219,7 +219,7 @@ func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
 		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{}, replica.ListAccounts{}, replica.ListPeople{},
 		replica.Search{Words: fmt.Sprint("m", r.Next()), From: pick(r, "", "", "alerts", world.AccountName(op.To))}))
 	if v.Importing(chatmodel.Now) && c.World.Plan.HasErasure() && r.UpTo(4) == 0 {
-		askServer(c.World, r, pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
+		c.World.AskServer(r, pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
 		return
 	}
 	if c.World.Plan.HasErasure() && c.World.Checks.Level() >= chat.Upkeep && v.Last() > 0 && r.UpTo(3) == 0 {

@@ -15,11 +15,11 @@ import (
 func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
 	w, today := c.World, pick(r, v.Messages...).Date+time.Hour.Milliseconds()
 	previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today}, chat.SetRetention{Cluster: true, Seconds: 3600})
-	askServer(w, r, chat.AgeImports{DateMs: today})
+	w.AskServer(r, chat.AgeImports{DateMs: today})
 	if r.UpTo(2) == 0 {
 		w.After(r.Between(0, 30*time.Millisecond), "age-imports", uint64(c.Number), func() {
 			if !w.Healed() {
-				askServer(w, r, chat.AgeImports{})
+				w.AskServer(r, chat.AgeImports{})
 			}
 		})
 	}

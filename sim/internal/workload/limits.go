@@ -54,7 +54,7 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 				chat.Set{Name: "daily-bytes", Value: "100000"})
 		}
 		for i, set := range sets { // of commands that operators give at once, only one takes effect
-			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() { askServer(c.World, r, set) })
+			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() { c.World.AskServer(r, set) })
 		}
 	}
 	made := slices.DeleteFunc(slices.Clone(k.Ledger.Model.Conversations()), func(v *chatmodel.Conversation) bool { return v.Creator == nil })
@@ -70,7 +70,7 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 	case isAdmin(c):
 		c.Send(chat.CleanRooms{Name: whom, Spam: model(c).Level() >= chat.Upkeep && r.UpTo(2) == 0})
 	default:
-		askServer(c.World, r, chat.CleanRooms{Name: whom, Deleted: r.UpTo(6) == 0})
+		c.World.AskServer(r, chat.CleanRooms{Name: whom, Deleted: r.UpTo(6) == 0})
 	}
 }
 

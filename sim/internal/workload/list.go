@@ -45,6 +45,7 @@ func Features() []world.Feature {
 		teamSettingsFeature(),
 		world.RoughRestores(),
 		crowdFeature(),
+		world.FocusedCrowd(),
 		devicesFeature(),
 		conversationFeature(),
 		peopleFeature(),
@@ -63,6 +64,10 @@ func Features() []world.Feature {
 		departuresFeature(),
 		signInFeature(),
 		world.ProviderFaults(),
+		world.Stalls(),
+		world.OldValues(),
+		world.Focuses(),
+		sizesFeature(),
 	}
 }
 

@@ -72,11 +72,11 @@ func subscribed(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		m := model(c)
 		if m.Level() >= chat.Teams && m.PushDelay(chatmodel.Now) == 10*time.Second && c.World.Plan.Seed%16 != 0 {
-			askServer(c.World, r, chat.Set{Name: "push-delay", Value: "1s"})
+			c.World.AskServer(r, chat.Set{Name: "push-delay", Value: "1s"})
 		}
 		switch {
 		case m.PushOff(chatmodel.Now) && r.UpTo(2) == 0:
-			askServer(c.World, r, chat.Set{Name: "push", Value: "on"})
+			c.World.AskServer(r, chat.Set{Name: "push", Value: "on"})
 		case subscription(c) != nil:
 			do(c, r, op)
 		case m.PushKey(chatmodel.Now) == chat.PushKey{}, r.UpTo(8) == 0:
@@ -91,7 +91,7 @@ func subscribed(do action) action {
 func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe {
 	host := pick(r, world.PushHosts()...)
 	if model(c).Service("https://"+host+"/", chatmodel.Now).Name == "" && r.UpTo(4) > 0 {
-		askServer(c.World, r, chat.Set{Name: "push-hosts", Value: world.AddedPushHosts})
+		c.World.AskServer(r, chat.Set{Name: "push-hosts", Value: world.AddedPushHosts})
 		host = world.PushHosts()[0]
 	}
 	if c.World.Collides() && r.UpTo(2) == 0 {
@@ -190,10 +190,10 @@ func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 	in, reader := chat.Where{ID: a.Conversation}, a.Member.Account
 	switch kind := r.UpTo(24); {
 	case kind == 0:
-		askServer(c.World, r, chat.DeleteUser{Name: reader.Name, UID: reader.UID, Date: c.World.Date()})
+		c.World.AskServer(r, chat.DeleteUser{Name: reader.Name, UID: reader.UID, Date: c.World.Date()})
 	case kind == 1:
-		askServer(c.World, r, chat.Suspend{Name: reader.Name})
-		c.Later(200*time.Millisecond, "resume account", func() { askServer(c.World, r, chat.Resume{Name: reader.Name}) })
+		c.World.AskServer(r, chat.Suspend{Name: reader.Name})
+		c.Later(200*time.Millisecond, "resume account", func() { c.World.AskServer(r, chat.Resume{Name: reader.Name}) })
 	case kind < 5:
 		for n := range c.World.Plan.Clients {
 			if world.AccountName(n) == reader.Name {
@@ -248,6 +248,6 @@ func changePushSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	if set := (chat.Set{Name: choice[0], Value: pick(r, choice[1:]...)}); isAdmin(c) && (set.Name == "push-delay" || r.UpTo(4) == 0) {
 		c.Send(set)
 	} else {
-		askServer(c.World, r, set)
+		c.World.AskServer(r, set)
 	}
 }

@@ -40,7 +40,7 @@ func setOption(c *world.Client, r *plan.Roll, _ plan.Op) {
 		n.QuietTo, n.QuietDays = n.QuietFrom, uint8(r.UpTo(128))
 		c.Send(chat.SetNotify{Parts: chat.NotifyQuiet, Settings: n})
 	case kind == 2:
-		askServer(c.World, r, chat.Set{Name: "edit", Value: pick(r, "always", "always", "day")})
+		c.World.AskServer(r, chat.Set{Name: "edit", Value: pick(r, "always", "always", "day")})
 	default:
 		setRoomOption(c, r)
 	}

@@ -73,14 +73,14 @@ func beGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 		if set := (chat.SetRole{Name: world.AccountName(op.To), Guest: true}); isAdmin(c) && op.To != c.Account {
 			c.Send(set)
 		} else {
-			askServer(c.World, r, set)
+			c.World.AskServer(r, set)
 		}
 	case r.UpTo(2) == 0:
 		joinAsGuest(c, r, op)
 	default:
 		invite := drawInvite(c.World, r)
 		invite.Admin, invite.Guest, invite.LifeNs = false, true, int64(time.Minute)
-		askServer(c.World, r, invite)
+		c.World.AskServer(r, invite)
 	}
 }
 
@@ -114,7 +114,7 @@ func probeAsGuest(c *world.Client, r *plan.Roll, op plan.Op) {
 	general, _ := model(c).Find(account(c), chat.Where{Name: chat.General}, chatmodel.Now)
 	switch kind := r.UpTo(6); {
 	case kind == 0:
-		askServer(c.World, r, chat.SetRole{Name: world.AccountName(c.Account)})
+		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account)})
 	case kind == 1:
 		c.Read(pick[replica.Query](r, replica.History{With: in.Name, Limit: 4}, replica.ListMembers{Room: in}, replica.List{Limit: 100}))
 	case general != nil:

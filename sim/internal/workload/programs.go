@@ -110,7 +110,7 @@ func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	if isAdmin(c) {
 		c.Send(cmd)
 	} else {
-		askServer(c.World, r, cmd)
+		c.World.AskServer(r, cmd)
 	}
 }
 
@@ -142,7 +142,7 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := meetingPlace(c, r)
 	in := chat.Where{ID: v.ID}
 	if name := world.AccountName(firstBot); model(c).Named(name, chatmodel.Now) == nil {
-		askServer(c.World, r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 	}
 	for _, bot := range model(c).Accounts() {
 		token := model(c).TokenOf(bot)
@@ -165,7 +165,7 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 // readByToken reads with the newest tokens, which may be revoked or a webhook's. It leaves out the worlds in which a token can go to
 // another bot during a read, because real tokens are random.
 func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
-	if c.World.Collides() {
+	if c.World.Collides() || c.World.Recalls() {
 		return
 	}
 	v, root := meetingPlace(c, r)

@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/crowd"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -66,6 +67,11 @@ func drawRoomName(r *plan.Roll) string {
 // someConversation is mostly one of the person's live rooms, or direct conversations if these are wanted. Before the cluster has
 // any, it is made up.
 func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
+	if !direct && c.World.Focused(crowd.OneRoom, r) {
+		if v := theRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
+			return v
+		}
+	}
 	anyRoom := r.UpTo(6) == 0
 	list := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
 		return v.IsDirect() != direct || !anyRoom && (!direct && !v.Active(chatmodel.Now) || member(c, v) == nil)
@@ -123,6 +129,9 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Room, cmd.Private = chat.Where{Name: drawRoomName(r)}, r.UpTo(3) > 0
 	case chat.JoinRoom:
 		cmd.Room = chat.Where{Name: drawRoomName(r)}
+		if c.World.Focused(crowd.OneRoom, r) && theRoom(c) != nil {
+			cmd.Room.Name = theRoom(c).Name
+		}
 	case chat.SetTopic:
 		cmd.Topic = fmt.Sprint("t", op.ID)
 	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
@@ -149,6 +158,9 @@ func edit(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	for own := r.UpTo(6) > 0; own && seq > 1 && (seq > v.Last() || v.Messages[seq-1].Author != c.UID()); {
 		seq--
+	}
+	if c.World.Focused(crowd.OneMessage, r) && v.Last() > 0 && v.Messages[theMessage(v)-1].Author == c.UID() {
+		seq = theMessage(v)
 	}
 	if seq == 1 && !v.IsDirect() && r.UpTo(4) > 0 { // nothing to edit yet
 		sendToRoom(c, r, op)

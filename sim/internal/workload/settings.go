@@ -43,7 +43,7 @@ func changeSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	if isAdmin(c) {
 		c.Send(drawSet(r))
 	} else {
-		askServer(c.World, r, drawSet(r))
+		c.World.AskServer(r, drawSet(r))
 	}
 }
 
@@ -55,8 +55,8 @@ func manage(c *world.Client, r *plan.Roll, op plan.Op) {
 		chat.SetPassword{Name: whom, Hash: fmt.Sprint(check.OperatorSalt, op.ID)},
 	}
 	cmd := choices[r.UpTo(len(choices))]
-	askServer(c.World, r, cmd)
+	c.World.AskServer(r, cmd)
 	if r.UpTo(2) == 0 { // as after an answer that did not come
-		c.Later(r.Between(0, 3*time.Second), "operate again", func() { askServer(c.World, r, cmd) })
+		c.Later(r.Between(0, 3*time.Second), "operate again", func() { c.World.AskServer(r, cmd) })
 	}
 }

@@ -54,20 +54,20 @@ func secure(c *world.Client, r *plan.Roll, op plan.Op) {
 	case m.Level() < chat.Upkeep:
 		askUpgrade(w, r)
 	case m.Provider().Issuer == "": // without rules, so that no sign-in makes an account
-		askServer(w, r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients", RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
+		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients", RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
 	case a == nil || a.IsProgram():
 	case m.Ways(a)[0] == chat.ByPassword && kind < 10, kind == 0:
 		afterProof(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)
 	case kind == 1 && isAdmin(c) && op.To != c.Account:
 		afterProof(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)}, chat.ResetFactors{Name: world.AccountName(op.To)}), func() {})
 	case kind == 1:
-		askServer(w, r, pick[chat.Command](r, chat.Unlink{Name: a.Name}, chat.ResetFactors{Name: a.Name}))
+		w.AskServer(r, pick[chat.Command](r, chat.Unlink{Name: a.Name}, chat.ResetFactors{Name: a.Name}))
 	case kind < 4 && m.Subject(a) != "":
 		w.Provider().Remove(w.PersonOf(a))
 	case kind == 2:
 		afterProof(c, chat.RemoveFactor{ID: a.Factors().App.ID}, func() {})
 	case kind == 4:
-		askServer(w, r, chat.CreateRescue{Name: a.Name, Hash: chatmodel.HashOf(r.Next() | 1), LifeNs: int64(time.Hour)})
+		w.AskServer(r, chat.CreateRescue{Name: a.Name, Hash: chatmodel.HashOf(r.Next() | 1), LifeNs: int64(time.Hour)})
 	case kind >= 9:
 		afterProof(c, pick[chat.Command](r, chat.ApproveDevice{Code: chat.ApprovalOf(c.NextToken())},
 			chat.CreateSinglePassword{Hash: chatmodel.HashOf(r.Next() | 1)}), signInAgain)

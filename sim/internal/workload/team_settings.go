@@ -44,6 +44,6 @@ func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	if isAdmin(c) {
 		c.Send(set)
 	} else {
-		askServer(c.World, r, set)
+		c.World.AskServer(r, set)
 	}
 }

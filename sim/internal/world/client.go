@@ -27,6 +27,7 @@ type Client struct {
 	up     bool
 	cut    [plan.MaxMachines]int // servers it does not reach, by place: faults that are on
 	slow   int
+	stall  stall
 
 	// What its files hold: crashes leave it alone.
 	dev     identity
@@ -130,7 +131,7 @@ func (c *Client) begin() {
 	c.open, c.queries, c.saving, c.replies = map[uint64]*pending{}, map[uint64]replica.Query{}, nil, nil
 	c.second, c.places = secondFeed{}, map[uint64]int{}
 	c.numbers, c.shown, c.voids = map[uint64]uint64{}, map[uint64]shownHistory{}, map[uint64]bool{}
-	c.lastID, c.retried = 0, nil
+	c.lastID, c.retried, c.stall.calls = 0, nil, nil
 	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
 	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,

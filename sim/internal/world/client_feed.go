@@ -29,6 +29,9 @@ type feedState struct {
 	over     bool        // the cluster has ended it, and only a login starts it again
 	marks    []chat.Mark // not acknowledged yet
 	acking   bool        // the reader is about to acknowledge
+	starts   int         // how often the reader has started it
+
+	outdatedAck bool // the machine is being told of events from before a restore
 
 	asked  replica.Attach // the last request …
 	stream *stream        // … and where it went; nil: that subscription has ended
@@ -38,7 +41,7 @@ type feedState struct {
 
 // newWatcher makes the machine for a new life.
 func (c *Client) newWatcher() {
-	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: c.follows(), Session: func() *session.Client { return c.machine }}
+	cfg := watch.Config{Servers: len(c.World.Servers), FollowRestore: c.follows() || c.mayFollow() && c.World.Plan.Has(clientStall), Session: func() *session.Client { return c.machine }}
 	if c.seen.Epoch == c.box.Pos.Epoch {
 		cfg.LastFed = c.feedAnchor
 	}
@@ -58,7 +61,7 @@ func (c *Client) startFeed() {
 	}
 	f.watching = true
 	r := c.feedRoll()
-	c.Later(r.Between(10*time.Millisecond, 150*time.Millisecond), "attach", func() {
+	c.Later(r.Between(10*time.Millisecond, 150*time.Millisecond)+c.stalled(), "attach", func() {
 		if f.watching = c.member; !f.watching {
 			return
 		}
@@ -69,6 +72,7 @@ func (c *Client) startFeed() {
 		if c.knowsThreads() {
 			from.Level, from.Live = chat.NewestLevel, true
 		}
+		f.starts++
 		c.stepFeed(watch.Start{Feed: mainFeed, From: from, Server: r.UpTo(len(c.streams))})
 	})
 }
@@ -126,9 +130,7 @@ func (c *Client) sendAttach(in replica.Attach) {
 }
 
 func (c *Client) sendAck(in replica.Ack) {
-	if in.N > c.cursor {
-		c.World.fail("feed", "c%d acknowledges event %d, and has stored only %d", c.Number, in.N, c.cursor)
-	}
+	c.judgeAck(&in)
 	t := c.stream(int(in.Conn))
 	in.Conn = t.id
 	c.World.say(tape.Client(c.Number), "acknowledges up to %d", in.N)
@@ -253,13 +255,17 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	case lin.PushMessage:
 		c.meet(p.Members)
 		f.marks = append(f.marks, chat.Mark{Conversation: p.Message.Conversation, Seq: p.Message.Seq})
+		c.stall.marks = f.marks
 	}
 	if f.acking {
 		return
 	}
 	f.acking = true
 	c.draws.ack++
-	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond), "ack", func() {
+	if c.stalled() > 0 { // it may come before the next one, or behind it
+		c.acknowledgeAfter(c.stalled() + 200*time.Millisecond)
+	}
+	c.Later(c.Roll("ack", c.draws.ack).Between(0, 400*time.Millisecond)+c.stalled(), "ack", func() {
 		c.stepFeed(watch.Ack{Feed: mainFeed, N: c.cursor, Marks: f.marks, Now: c.draws.ack%8 == 0})
 		f.acking, f.marks = false, nil
 	})
@@ -306,6 +312,7 @@ func (c *Client) feedEnded(e *replica.Closing) {
 
 // forgetCursor has the reader take the cluster's cursor with the next grant.
 func (c *Client) forgetCursor() {
+	c.stall.marks = nil
 	c.seen, c.cursor, c.Placed, c.feedAnchor, c.ofLostHistory.feed = session.Pos{}, 0, false, session.Anchor{}, false
 }
 

@@ -244,7 +244,7 @@ func (c *Client) note(n session.ClientNote) {
 	if last := len(c.replies) - 1; last >= 0 && c.replies[last].Code == string(replica.Guesses) {
 		wait, c.World.lastHeldUp = guessAgain, c.World.now
 	}
-	c.Later(wait, "retry", func() { c.retry(n.DSeq) })
+	c.Later(wait+c.stalled(), "retry", func() { c.retry(n.DSeq) })
 }
 
 // hasNoPassword says that no login to the client's present account can succeed.

@@ -9,6 +9,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/crowd"
 	"parley/sim/plan"
 )
 
@@ -102,24 +103,33 @@ func (c *Client) pause(d time.Duration) {
 
 // Do carries out an operation, and goes on when nothing of it is under way any more.
 func (c *Client) Do(op plan.Op) {
-	if do := c.World.ops[op.Kind]; do != nil {
+	if c.Number < c.World.Plan.Clients && c.World.Focused(crowd.OneAccount, c.Roll("focus", op.ID)) && c.Account != 0 {
+		op.To = 0
+	}
+	if do := c.World.ops[op.Kind]; do != nil && !c.showsOldValues(op) {
 		do(c, c.Roll("op", op.ID), op)
 	}
 	c.next()
 }
 
 // Send submits a command. The client goes on with its script when all its commands are answered.
-func (c *Client) Send(cmd chat.Command) { c.Submit(cmd, false, c.Answered) }
+func (c *Client) Send(cmd chat.Command) {
+	if c.recalls() {
+		c.World.people.keep(c, cmd)
+	}
+	c.afterStall(func() { c.Submit(cmd, false, c.Answered) })
+}
 
 // Visit has the client use another account for its next three operations: it signs up under that name, or else logs in.
 func (c *Client) Visit(account int, signup, takeover bool) {
 	c.Account, c.visit, c.member, c.relogin, c.signup, c.takeover = account, 3, false, false, signup, takeover
+	c.Invite = c.someCode(c.Invite)
 }
 
 // UseReset is a Visit with a reset link. If that does not work, the client logs in.
 func (c *Client) UseReset(account int, code chat.InviteHash) {
 	c.Visit(account, false, true)
-	c.resetCode, c.resets = code, true
+	c.resetCode, c.resets = c.someCode(code), true
 }
 
 // IsIdle says that the person is signed in, and has not gone on to something else.
@@ -144,6 +154,13 @@ func (c *Client) ReadUnjudged(q replica.Query, then func(*replica.Reply)) {
 
 // Read sends a query, and goes on with the script when it is answered.
 func (c *Client) Read(q replica.Query) {
+	if c.recalls() {
+		c.World.people.queries = append(c.World.people.queries, q)
+	}
+	c.afterStall(func() { c.read(q) })
+}
+
+func (c *Client) read(q replica.Query) {
 	c.asking = true
 	c.ask(q, func(r *replica.Reply, code string) {
 		c.asking = false

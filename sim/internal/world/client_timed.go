@@ -24,7 +24,7 @@ func (c *Client) sendTimed(op plan.Op) {
 	w, why := c.World, c.whyNotSend()
 	if why == "" {
 		c.finished = false // the world must wait for the answer
-		c.Send(chat.Send{To: AccountName(op.To), Body: op.Text})
+		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered) // no stall holds it back
 		return
 	}
 	by := tape.Client(c.Number)

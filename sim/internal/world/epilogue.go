@@ -65,7 +65,7 @@ func (w *World) succeeded(old *Server) bool {
 func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
 	plain.MaxQueue, plain.Lease, plain.MaxDevices, plain.DigestEvery = k.MaxQueue, k.Lease, k.MaxDevices, k.DigestEvery
-	plain.PurgeAfter = k.PurgeAfter
+	plain.PurgeAfter, plain.Sizes = k.PurgeAfter, k.Sizes
 	return plain
 }
 

@@ -23,6 +23,8 @@ type crowdCluster struct {
 	w         *World
 	r         *plan.Roll
 	slowReads bool // so that commands overtake them
+
+	comparesState bool // with the model, after each round
 }
 
 // RunCrowd lets a crowd give so many commands to a cluster without clients.
@@ -146,7 +148,7 @@ func (c *crowdCluster) await(lead *Server) {
 	if c.r.UpTo(4) == 0 { // it hashes the whole state
 		w.Checks.AllFlushed()
 	}
-	if w.Plan.AllRules && !c.Over() {
+	if (w.Plan.AllRules || c.comparesState && w.model().Level() >= chat.Rooms) && !c.Over() {
 		w.model().CompareState(w.Checks.Ledger.Chat)
 	}
 }

@@ -78,6 +78,8 @@ func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p.Spares, p.Network.Streams = min(1, old.Machines()-p.Voters), true
 	p.Knobs.KeepEntries, p.Knobs.SnapshotChunk, p.Knobs.PurgeAfter = []int{1, 1, 1, 64}[r.UpTo(4)], 3000, plan.Span(300*time.Millisecond)
 	p.Knobs.Effects, p.Knobs.CutWithRows = plan.Span(time.Duration(1+19*r.UpTo(2))*time.Millisecond), old.Knobs.CutWithRows
+	p.Knobs.Sizes = old.Knobs.Sizes
+	p.Knobs.Sizes.SweptMessages, p.Knobs.Sizes.SweptRows = 0, 0 // jobs sweep rooms that are long enough for many steps
 	return p
 }
 

@@ -97,7 +97,11 @@ func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
 	first := plan.Op{ID: 1<<30 | c.returns<<28}
 	c.returns++
 	c.user = user{Account: c.Number, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}
-	c.begin()
+	if c.keepsFeed() {
+		c.beginWithFeed(away)
+	} else {
+		c.begin()
+	}
 	c.Later(away, "back", c.startFeed)
 	c.rest(away+r.Between(0, 500*time.Millisecond), func() {
 		if c.member {
@@ -123,7 +127,9 @@ func (c *Client) startOver() {
 // Most devices go on after a restore, as core/session/epoch.go says. The others stop, as older programs do, and log in anew.
 
 // follows tells whether the client goes on with a restored cluster.
-func (c *Client) follows() bool { return (c.World.epoch > 1 || c.World.wentBack) && c.Number%4 != 1 }
+func (c *Client) follows() bool { return (c.World.epoch > 1 || c.World.wentBack) && c.mayFollow() }
+
+func (c *Client) mayFollow() bool { return c.Number%4 != 1 }
 
 // unsettle puts the device's last message in the backup back into the outbox, as if the device had crashed before it saved the
 // answer. The checker "exactly-once" notices if it is sent under another number.

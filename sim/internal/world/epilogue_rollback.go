@@ -90,6 +90,9 @@ func (w *World) rollBackAll() {
 	for _, c := range w.Clients {
 		c.ofLostHistory = lostKnowledge{outbox: c.box.History.Anchor.Index > uint64(at), feed: c.Placed && c.seen.Index > uint64(at),
 			any: max(c.box.Pos.Index, c.feedAnchor.Index) > uint64(at)}
+		if c.keepsFeed() && c.watcher.Pos().Index > at {
+			c.ofLostHistory.any = true
+		}
 		c.box.Lines = slices.DeleteFunc(c.box.Lines, func(l session.Line) bool { return l.Secret || l.First })
 		c.comeBack(r, time.Duration(r.UpTo(2))*r.Between(0, 3*time.Second))
 	}

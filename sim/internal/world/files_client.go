@@ -91,7 +91,7 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 func (t *transfer) upload(q replica.Upload, bytes string) {
 	s, life, try := t.s, t.s.Life, t.tries
 	t.ask(replica.MayUpload{Key: q.Key, Size: q.Size, ByOperator: q.ByOperator}, func(*replica.Reply) {
-		t.c.Later(s.w.fileDelay(t.r), "upload", func() {
+		t.c.Later(s.w.fileDelay(t.r)+t.c.stalled(), "upload", func() {
 			if !s.Up || s.Life != life {
 				t.move()
 				return
@@ -158,7 +158,7 @@ func (t *transfer) move() {
 	}
 	pause := time.Duration(min(t.tries, transferTries)) * 20 * time.Millisecond
 	t.tries++
-	c.Later(pause+t.r.Between(0, time.Millisecond), "transfer", func() {
+	c.Later(pause+c.stalled()+t.r.Between(0, time.Millisecond), "transfer", func() {
 		reached := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool {
 			return !s.Up || s.Paused || s.Older || !w.healed && c.cut[s.ID-1] > 0
 		})

@@ -272,7 +272,8 @@ func (w *World) meta() lin.Meta {
 	}
 	return lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Seed: w.Plan.Seed & (1<<53 - 1),
 		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}, LeaseMs: uint64(w.Plan.Knobs.Lease / 1e6),
-		MaxDevices: uint64(w.Plan.Settings().MaxDevices)}
+		MaxDevices: uint64(w.Plan.Settings().MaxDevices), KeptOwn: uint64(w.Plan.Knobs.Sizes.KeptNumbers),
+		Counted: uint64(w.Plan.Knobs.Sizes.Counted), OldNames: uint64(w.Plan.Knobs.Sizes.OldNames)}
 }
 
 // close adds to the history what only the log knows, and its end.

@@ -153,7 +153,7 @@ func (w *World) config(s *Server) replica.Config {
 		Chunk: w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
-		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(),
+		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(), Sizes: w.Plan.Knobs.Sizes,
 		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(), PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
 	}
 	if !s.Older {

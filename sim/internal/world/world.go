@@ -2,7 +2,7 @@
 //
 //	run.go, queue.go              the phases of a run, and its events
 //	server*.go                    what stands around a replica in place of realnet
-//	client*.go                    a client with its outbox, its feed and its script
+//	client*.go                    a client with its outbox, its feed and its script; focus.go aims all at one thing
 //	network*.go                   links between servers
 //	files*.go                     folders of files, the bucket, uploads and downloads, and what goes wrong with them
 //	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
@@ -61,6 +61,7 @@ type World struct {
 	files     worldFiles
 	push      pushServices
 	signIns   signIns
+	people    people
 	importers []*importer
 	posts     []replica.Post // that have keys, for senders to repeat
 

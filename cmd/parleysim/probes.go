@@ -1,0 +1,205 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Go's own coverage counts blocks, so it cannot say that one half of a && b was never false. For that, each condition is wrapped in a
+// call that notes its value. The compiler reads these copies through -overlay, and the tree stays as it is.
+
+// probe is one condition in the source, and the worlds in which it had each value.
+type probe struct {
+	File  string `json:"file"`
+	Line  int    `json:"line"`
+	Text  string `json:"condition"`
+	True  int    `json:"true"`
+	False int    `json:"false"`
+}
+
+const probePackage = `package probed
+
+var Seen [%d]byte
+
+func Saw[B ~bool](id int, b B) B {
+	if b {
+		Seen[id] |= 1
+	} else {
+		Seen[id] |= 2
+	}
+	return b
+}
+`
+
+// probeProgram runs the plan on its standard input, and writes a byte for each probe.
+const probeProgram = `package main
+
+import (
+	"log"
+	"os"
+	"runtime/debug"
+
+	"%[1]s/internal/probed"
+	"%[1]s/sim"
+)
+
+func main() {
+	log.SetFlags(0)
+	debug.SetGCPercent(800)
+	p, err := sim.ReadPlan(os.Stdin)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if f := sim.Run(p).Failure; f != nil {
+		log.Fatal(f.Checker, ": ", f.Text)
+	}
+	os.Stdout.Write(probed.Seen[:])
+}
+`
+
+// buildProbed builds that program, with probes in the files of core whose paths begin with a prefix.
+func buildProbed(ctx context.Context, program, prefix string) (probes []probe, err error) {
+	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
+	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
+	names, _ := filepath.Glob(filepath.Join(root, "core", "*", "*.go"))
+	if err != nil || len(names) == 0 {
+		return nil, usage("conditions needs Go and Parley's source: run it in a clone")
+	}
+	files := map[string]string{"internal/probed/run/main.go": fmt.Sprintf(probeProgram, module)}
+	for _, path := range names {
+		name := filepath.ToSlash(path[len(root)+1:])
+		if !strings.HasPrefix(name, prefix) || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		source, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		if files[name], err = addProbes(&probes, module, name, string(source)); err != nil {
+			return nil, err
+		}
+	}
+	if len(probes) == 0 {
+		return nil, usage("--in=%s: no file of core with a condition has such a path; try core/chat", prefix)
+	}
+	files["internal/probed/probed.go"] = fmt.Sprintf(probePackage, len(probes))
+	return probes, buildWithOverlay(ctx, root, program, files)
+}
+
+func buildWithOverlay(ctx context.Context, root, program string, files map[string]string) error {
+	replace := map[string]string{}
+	for name, text := range files {
+		copied := fmt.Sprint(program, len(replace), ".go")
+		replace[filepath.Join(root, name)] = copied
+		if err := os.WriteFile(copied, []byte(text), 0o666); err != nil {
+			return err
+		}
+	}
+	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // only strings
+	if err := os.WriteFile(program+".json", overlay, 0o666); err != nil {
+		return err
+	}
+	out, err := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", program+".json", "-o", program, "./internal/probed/run").CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("build the simulator with probes: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// addProbes returns a file's source with its conditions wrapped, and appends them to probes. All lines keep their numbers.
+func addProbes(probes *[]probe, module, name, source string) (string, error) {
+	set := token.NewFileSet()
+	file, err := parser.ParseFile(set, name, source, parser.SkipObjectResolution)
+	if err != nil {
+		return "", err
+	}
+	var edits []insertion
+	for _, e := range conditionsIn(file) {
+		from, to := set.Position(e.Pos()), set.Position(e.End()).Offset
+		edits = append(edits, insertion{from.Offset, fmt.Sprintf("probed.Saw(%d, ", len(*probes))}, insertion{to, ")"})
+		*probes = append(*probes, probe{File: name, Line: from.Line, Text: strings.Join(strings.Fields(source[from.Offset:to]), " ")})
+	}
+	if edits != nil {
+		edits = append(edits, insertion{set.Position(file.Name.End()).Offset, fmt.Sprintf("; import %q", module+"/internal/probed")})
+	}
+	slices.SortStableFunc(edits, func(a, b insertion) int { return a.at - b.at })
+	for _, e := range slices.Backward(edits) {
+		source = source[:e.at] + e.text + source[e.at:]
+	}
+	return source, nil
+}
+
+// conditionsIn lists the comparisons, the operands of && and ||, and what if, for and case test. It leaves out those that lead
+// straight to a panic, and tests of err, which repeat a condition elsewhere.
+func conditionsIn(file *ast.File) (list []ast.Expr) {
+	tested := map[ast.Expr]bool{}
+	ast.Inspect(file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.GenDecl:
+			return n.Tok != token.CONST
+		case *ast.IfStmt:
+			tested[n.Cond] = true
+			return n.Else != nil || !panics(n.Body.List)
+		case *ast.CaseClause:
+			return !panics(n.Body)
+		case *ast.ForStmt:
+			tested[n.Cond] = true
+		case *ast.SwitchStmt:
+			for _, clause := range n.Body.List {
+				for _, e := range clause.(*ast.CaseClause).List {
+					tested[e] = n.Tag == nil
+				}
+			}
+		case ast.Expr:
+			if isCondition(n, tested) {
+				list = append(list, n)
+			}
+		}
+		return true
+	})
+	return list
+}
+
+// isCondition says whether an expression gets a probe. Of one that is made of conditions, it notes the parts as tested.
+func isCondition(e ast.Expr, tested map[ast.Expr]bool) bool {
+	switch e := e.(type) {
+	case *ast.ParenExpr:
+		tested[e.X] = tested[e]
+		return false
+	case *ast.UnaryExpr:
+		tested[e.X] = tested[e] && e.Op == token.NOT
+		return false
+	case *ast.BinaryExpr:
+		if e.Op == token.LAND || e.Op == token.LOR {
+			tested[e.X], tested[e.Y] = true, true
+		}
+		return e.Op.Precedence() == token.EQL.Precedence() && !isIdent(e.X, "err")
+	}
+	return tested[e]
+}
+
+func panics(body []ast.Stmt) bool {
+	if len(body) != 1 {
+		return false
+	}
+	statement, ok := body[0].(*ast.ExprStmt)
+	if !ok {
+		return false
+	}
+	call, ok := statement.X.(*ast.CallExpr)
+	return ok && isIdent(call.Fun, "panic")
+}
+
+func isIdent(e ast.Expr, name string) bool {
+	id, ok := e.(*ast.Ident)
+	return ok && id.Name == name
+}

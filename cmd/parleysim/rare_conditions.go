@@ -1,0 +1,159 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"parley/realnet/progress"
+)
+
+// rareConditions is `parleysim conditions`.
+type rareConditions struct {
+	fleet
+	prefix  string
+	percent int
+
+	mu     sync.Mutex // of what follows
+	probes []probe
+	worlds int // that have passed
+}
+
+func newConditions(io stdio) *cobra.Command {
+	c := &rareConditions{fleet: fleet{stdio: io, conditions: conditions{codec: "copy"}}}
+	cmd := &cobra.Command{
+		Use: "conditions --seeds=A-B", Short: "List the conditions in core that a fleet seldom or never sees both ways",
+		Long: `conditions runs a fleet, and counts for each condition in core in how many worlds it was true, and in how many
+false. It lists those that were seldom or never one of the two, because a bug behind them would be found late
+or not at all. Each operand of && and || counts alone. Conditions that lead straight to a panic are left out.
+
+It builds a simulator with counters, so it needs Go and a clone of Parley. It changes no file there.`,
+		Example: "  parleysim conditions --seeds=1-200 --in=core/chat/room",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
+	}
+	f := cmd.Flags()
+	f.StringVar(&c.text, "seeds", "1-200", "run the worlds of these seeds: `A-B`, or a list such as 1-5,9")
+	f.StringVar(&c.profile, "profile", "std", "size of worlds: lite, std, long or mixed")
+	f.StringVar(&c.prefix, "in", "core/", "look only at the files whose paths begin with `PREFIX`")
+	f.IntVar(&c.percent, "seldom", 2, "a value is seldom if at most `PERCENT` of the worlds have it")
+	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
+	f.BoolVar(&c.json, "json", false, "write one JSON object for each listed condition")
+	return cmd
+}
+
+func (c *rareConditions) run(ctx context.Context) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	if c.percent < 0 || c.percent > 100 {
+		return usage("--seldom=%d: want 0 to 100", c.percent)
+	}
+	dir, err := os.MkdirTemp("", "conditions")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	program, line := filepath.Join(dir, "probed.exe"), progress.New(c.err)
+	end := line.Start("building the simulator", 0, progress.Items)
+	c.probes, err = buildProbed(ctx, program, c.prefix)
+	end()
+	if err != nil {
+		return err
+	}
+	end = line.Start("running worlds", int64(c.seeds.count()), progress.Items)
+	err = c.runWorlds(ctx, program, func() { line.Add(1) })
+	end()
+	if c.worlds > 0 {
+		c.list()
+	}
+	return err
+}
+
+// runWorlds gives each world a process, because the counters are global. It stops at the first world that fails.
+func (c *rareConditions) runWorlds(ctx context.Context, program string, done func()) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var running sync.WaitGroup
+	places := make(chan struct{}, c.jobs)
+	for seed := range c.seeds.all() {
+		places <- struct{}{}
+		if ctx.Err() != nil {
+			break
+		}
+		running.Go(func() {
+			if err := c.count(ctx, program, seed); err != nil {
+				stop(err)
+			}
+			done()
+			<-places
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+func (c *rareConditions) count(ctx context.Context, program string, seed uint64) error {
+	var failure bytes.Buffer
+	p, cmd := c.plan(seed), exec.CommandContext(ctx, program)
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(p.Encode()), &failure
+	seen, err := cmd.Output()
+	if err != nil {
+		return &exitError{exitNo, fmt.Errorf("run the world of seed %d: %w\n%s", seed, err, &failure),
+			fmt.Sprintf("parleysim run --seed=%d --profile=%s explains it", seed, p.Profile)}
+	}
+	c.add(seen)
+	return nil
+}
+
+// add takes what probeProgram has written.
+func (c *rareConditions) add(seen []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.worlds++
+	for i, values := range seen {
+		c.probes[i].True += int(values & 1)
+		c.probes[i].False += int(values >> 1)
+	}
+}
+
+func (c *rareConditions) list() {
+	var never, seldom int
+	for _, p := range c.probes {
+		switch rarer := min(p.True, p.False); {
+		case rarer == 0:
+			never++
+		case 100*rarer <= c.percent*c.worlds:
+			seldom++
+		default:
+			continue
+		}
+		if c.json {
+			json.NewEncoder(c.stdio.out).Encode(p)
+		} else {
+			fmt.Fprintf(c.stdio.out, "%s:%d: %s: %.100s\n", p.File, p.Line, p.verdict(), p.Text)
+		}
+	}
+	if !c.json {
+		fmt.Fprintf(c.stdio.out, "Of %d conditions, %d worlds saw %d never both ways, and %d seldom.\n", len(c.probes), c.worlds, never, seldom)
+	}
+}
+
+func (p probe) verdict() string {
+	switch {
+	case p.True+p.False == 0:
+		return "never reached"
+	case p.True == 0:
+		return "never true"
+	case p.False == 0:
+		return "never false"
+	}
+	return fmt.Sprintf("true in %d, false in %d", p.True, p.False)
+}

@@ -1,0 +1,37 @@
+package chatmodel
+
+import (
+	"cmp"
+
+	"parley/core/chat"
+)
+
+// withDefaults fills in the sizes that the manual and the pages of rules give. The model has no rule that depends on the others.
+func withDefaults(z chat.Sizes) chat.Sizes {
+	return chat.Sizes{
+		KeptPosts:     cmp.Or(z.KeptPosts, 1000),
+		KeptNumbers:   cmp.Or(z.KeptNumbers, 32),
+		KeptMentions:  cmp.Or(z.KeptMentions, 128),
+		KeptRuns:      cmp.Or(z.KeptRuns, 256),
+		Alerts:        cmp.Or(z.Alerts, 256),
+		AlertsInPlace: cmp.Or(z.AlertsInPlace, 16),
+		RoomQueue:     cmp.Or(z.RoomQueue, 256),
+		ManyMentioned: cmp.Or(z.ManyMentioned, 64),
+		ShownReactors: cmp.Or(z.ShownReactors, 20),
+		ShownRepliers: cmp.Or(z.ShownRepliers, 5),
+		ShownOwners:   cmp.Or(z.ShownOwners, 5),
+		TrimmedBlocks: cmp.Or(z.TrimmedBlocks, 16),
+		Cleaned:       cmp.Or(z.Cleaned, 1000),
+		Counted:       cmp.Or(z.Counted, 10_000),
+		OldNames:      cmp.Or(z.OldNames, 20),
+		Choices:       cmp.Or(z.Choices, 1000),
+		Passkeys:      cmp.Or(z.Passkeys, 20),
+		Invites:       cmp.Or(z.Invites, 1000),
+		RoomHooks:     cmp.Or(z.RoomHooks, 20),
+		OwnHooks:      cmp.Or(z.OwnHooks, 1000),
+		OwnReports:    cmp.Or(z.OwnReports, 50),
+		Reports:       cmp.Or(z.Reports, 1000),
+		Warnings:      cmp.Or(z.Warnings, 100),
+		WaitingFiles:  cmp.Or(z.WaitingFiles, 100),
+	}
+}

@@ -1,0 +1,138 @@
+package crowd
+
+import (
+	"cmp"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// A story has the sequences that its author thought of. An episode has the others: it takes one thing and a few kinds of commands
+// about it, and gives these in any order. With so few kinds, many of their sequences of three occur.
+
+// Focus is the kind of thing on which a world spends most commands.
+type Focus int
+
+// The kinds. Zero is none.
+const (
+	OneAccount Focus = iota + 1
+	OneRoom
+	OneMessage
+)
+
+const (
+	episodeSteps = 24
+	hour         = int64(time.Hour)
+)
+
+// episode is about a person, their room, and their message. The other person is in that room too.
+type episode struct {
+	*crowd
+	person, other string
+	room, place   *chatmodel.Conversation // the message is in place, which is the room or their direct conversation
+	seq           uint64
+	secrets       [2]chat.InviteHash // for all invites, links and tokens
+	stalled       []Order            // decided, and not given yet
+}
+
+// RunFocused lets a crowd give about so many commands in episodes.
+func RunFocused(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool) {
+	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, serial: 1 << 40, names: []string{"Fay", "gus", "hal"},
+		conversational: true, erasing: erasing, all: true, feeds: map[string]*feed{}}
+	c.turn("episode", 0)
+	c.require(pick(c, chat.Upkeep, chat.NewestLevel, chat.NewestLevel))
+	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"}} {
+		c.operate(set)
+	}
+	for n := 1; c.left > 0 && !cluster.Over(); n++ {
+		c.left--
+		if c.turn("episode", n) {
+			c.playEpisode(focus, n)
+		}
+	}
+	c.turn("end of episodes", 0)
+	cluster.Settle()
+	c.restartAndLook()
+}
+
+func (c *crowd) playEpisode(focus Focus, n int) {
+	e := c.newEpisode(focus)
+	if e == nil {
+		return
+	}
+	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
+	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)} // one may be about what the thing belongs to, or holds
+	for range 2 + c.upTo(6) {
+		moves = append(moves, pick(c, all[focus]...))
+	}
+	for i := 0; i < episodeSteps && !c.cluster.Over(); i++ {
+		if c.turn("step", n*episodeSteps+i) {
+			e.step(pick(c, moves...))
+		}
+	}
+	c.turn("end of episode", n)
+	c.orders = append(c.orders, e.stalled...)
+	c.commit()
+	c.look(e.either(), e.in())
+	c.drain(c.names...)
+}
+
+// newEpisode returns nil if the room was refused.
+func (c *crowd) newEpisode(focus Focus) *episode {
+	c.enterAll()
+	e := &episode{crowd: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.next()), chatmodel.HashOf(c.next())}}
+	e.person, e.other = c.two()
+	e.room = c.newRoom(e.person, c.oneIn(2), e.other)
+	if e.room == nil {
+		return nil
+	}
+	to := e.room.Name
+	if focus != OneRoom && c.oneIn(3) {
+		to = e.other
+	}
+	e.seq = c.say(e.person, to, 1)
+	place, _ := c.model.Find(c.account(e.person), chat.Where{Name: to}, chatmodel.Now)
+	e.place = cmp.Or(place, e.room)
+	return e
+}
+
+// step makes a move. Its commands may share a round with the next ones, or stall while others are given and servers restart.
+func (e *episode) step(move func()) {
+	move()
+	switch n := e.upTo(64); {
+	case n < 8:
+		e.orders, e.stalled = e.stalled, e.orders
+	case n < 16:
+		return
+	case n < 24:
+		e.showOldValues()
+	case n == 24:
+		e.restartAndLook()
+	}
+	e.commit()
+	reader := e.either()
+	e.ask(reader, pick(e.crowd, e.queryOf(reader, e.place), e.threadQuery(reader, e.place, e.seq), e.threadQuery(reader, e.place, e.seq)))
+	e.ask(e.names[0], pick[replica.Query](e.crowd, replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListHooks{},
+		replica.ListReports{}, replica.ListDevices{Name: e.person}, replica.ListBelongings{Name: e.person}))
+	if e.device(e.person) == nil && e.oneIn(2) {
+		e.enterAll()
+	}
+}
+
+func (e *episode) either() string { return pick(e.crowd, e.person, e.other) }
+func (e *episode) in() chat.Where { return chat.Where{ID: e.place.ID} }
+func (e *episode) secret() chat.InviteHash {
+	return pick(e.crowd, e.secrets[0], e.secrets[0], e.secrets[1])
+}
+
+// oneOf has somebody give one of the commands.
+func (e *episode) oneOf(name string, commands ...chat.Command) {
+	e.do(name, pick(e.crowd, commands...))
+}
+
+// byAdmin has an administrator or an operator give one of the commands.
+func (e *episode) byAdmin(commands ...chat.Command) {
+	e.administer(e.other, pick(e.crowd, commands...))
+}

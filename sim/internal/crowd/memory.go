@@ -1,0 +1,127 @@
+package crowd
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
+	"parley/sim/internal/recall"
+)
+
+// A crowd keeps all its calls. It makes them again, at once and much later: as they were, as somebody else, or with a value of another call.
+
+type memory struct {
+	values  recall.Memory
+	orders  []Order
+	queries []Order
+}
+
+func (c *crowd) remember(orders, queries []Order) {
+	if !c.cluster.Recalls() {
+		return
+	}
+	for _, o := range orders {
+		if o.Proof != nil && o.Proof.Way == chat.ByNewFactor { // it brings its own secrets, so it may work again: see reused
+			continue
+		}
+		operated, _ := o.Query.(replica.Operate)
+		_, post := o.Query.(replica.Post)
+		if post || recall.Repeatable(o.Command) || recall.Repeatable(operated.Command) {
+			c.memory.values.Keep(o)
+			c.memory.orders = append(c.memory.orders, o)
+		}
+	}
+	c.memory.queries = append(c.memory.queries, queries...)
+}
+
+// showOldValues ends the round, and has one with an old command and an old query.
+func (c *crowd) showOldValues() {
+	m := &c.memory
+	if len(m.orders) == 0 {
+		return
+	}
+	c.commit()
+	o := recall.Pick(m.orders, c.upTo)
+	if _, common := o.Command.(chat.Send); common {
+		o = recall.Pick(m.orders, c.upTo)
+	}
+	c.order(c.again(o))
+	if len(m.queries) > 0 {
+		c.queries = append(c.queries, recall.WithText(recall.Pick(m.queries, c.upTo), fmt.Sprint("w", c.next())))
+	}
+	c.commit()
+}
+
+// again varies an old order. A first contact is repeated on a new device, with its old token, code and proof.
+func (c *crowd) again(o Order) Order {
+	o = recall.WithText(o, c.text())
+	if c.oneIn(3) {
+		o = recall.WithOldValue(&c.memory.values, o, c.upTo)
+	}
+	switch info, d := chat.InfoOf(o.Command), c.device(c.somebody()); {
+	case info.FirstContact:
+		o.Device, o.Token = c.stranger(), info.Token
+	case o.Command != nil && d != nil && c.oneIn(4):
+		o.Device = d.ID
+	}
+	return o
+}
+
+// showOldProof shows a proof that the person has made before, in any of the commands that take one.
+func (c *signInCrowd) showOldProof(name string) {
+	if len(c.shown[name]) == 0 {
+		return
+	}
+	p, id := c.reused(recall.Pick(c.shown[name], c.upTo)), c.stranger()
+	if c.oneIn(8) {
+		name = c.somebody()
+	}
+	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool { return !chat.InfoOf(cmd).Ways.Has(p.Way) })
+	switch cmd := pick(c.crowd, append(takers, chat.Login{})...).(type) {
+	case chat.Login, chat.SignIn:
+		c.enter(name, p)
+	case chat.Signup:
+		c.run(Order{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
+	case chat.UseReset:
+		code := chatmodel.HashOf(c.next())
+		c.operate(chat.CreateReset{Name: name, Hash: code, LifeNs: hour})
+		c.run(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
+	default:
+		if d := c.device(name); d != nil {
+			c.run(Order{Device: d.ID, Command: cmd, Proof: p})
+		}
+	}
+}
+
+// reused turns an enrolment into what it has used up or handed out: its code, its signature, a recovery code, or its passkey.
+func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
+	if old.Way != chat.ByNewFactor {
+		return old
+	}
+	p := *old
+	switch {
+	case p.Recovery != "" && c.oneIn(4):
+		p.Way, p.Recovery = chat.ByRecoveryCode, p.Recovery[:len(p.Recovery)/chat.RecoveryCodes]
+	case p.Seed != "":
+		p.Way = chat.ByCode
+	case c.oneIn(3):
+		p = *proofs.Enrolment(c.next(), true, c.pos())
+		p.Passkey = old.Passkey
+	default:
+		p.Way = chat.ByPasskey
+	}
+	return &p
+}
+
+// keepProofs notes the proofs of orders that have been given, under the names of their accounts.
+func (c *signInCrowd) keepProofs(orders []Order) {
+	for _, o := range orders {
+		d := c.model.Device(o.Device)
+		if c.world.Recalls() && d != nil && o.Proof != nil && o.Proof.Way != chat.ByPassword {
+			c.shown[d.Account.Name] = append(c.shown[d.Account.Name], o.Proof)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package workload
+
+import (
+	"parley/core/chat"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+func sizesFeature() world.Feature { return world.Feature{Name: "sizes", Mix: addSizes} }
+
+// addSizes makes sizes of the chat tiny in two plans of three, so that the code behind them runs under faults.
+func addSizes(p *plan.Plan, r *plan.Roll) {
+	if r.UpTo(3) == 0 {
+		return
+	}
+	z := TinySizes(r)
+	if p.Has(plan.ClusterRollback) { // a rollback to before the kept stretches need not be noticed
+		z.KeptStretches = 0
+	}
+	if p.HasRooms() { // the judge needs the answer to know where such a read mark stops, and only crowds always get one
+		z.Counted = 0
+	}
+	p.Knobs.Sizes = z
+}
+
+// TinySizes draws sizes that a world passes. Those that refuse commands mostly stay, or little else would happen.
+func TinySizes(r *plan.Roll) chat.Sizes {
+	tiny := func(most int) int { return min(r.UpTo(4), 1) * r.LogUpTo(most) }
+	limit := func(most int) int { return r.UpTo(3) / 2 * (1 + r.UpTo(most)) }
+	z := chat.Sizes{
+		KeptPosts: tiny(4), KeptNumbers: tiny(6), KeptRuns: tiny(3), KeptStretches: tiny(4), KeptEndings: tiny(2),
+		NotedAuthors: tiny(8), Alerts: pick(r, 0, 3, 5), AlertsInPlace: pick(r, 0, 3, 4), RoomQueue: 2 * limit(6), ManyMentioned: tiny(3),
+		ShownReactors: tiny(2), ShownRepliers: tiny(2), ShownOwners: tiny(2),
+		TrimmedBlocks: tiny(2), SweptMessages: 2 * tiny(8), SweptRows: 2 * tiny(8), Counted: 2 * limit(6),
+		OldNames: limit(2), Choices: limit(2), Passkeys: limit(2), Invites: limit(3), RoomHooks: limit(2), OwnHooks: limit(4),
+		OwnReports: limit(2), Reports: limit(3), Warnings: limit(1), WaitingFiles: limit(4),
+	}
+	z.KeptMentions = z.KeptNumbers * (1 + r.UpTo(2))
+	return z
+}

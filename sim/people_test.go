@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/internal/tier"
+	"parley/sim/internal/workload"
+	"parley/sim/plan"
+)
+
+var peopleWorlds = flag.Uint64("people-worlds", 0, "how many worlds TestRulesWithTinySizesAndOldValues runs; 0: a few")
+
+// peoplePlan is a short rulesPlan with tiny sizes and old values. The seeds take the five kinds of crowds in turn.
+func peoplePlan(seed uint64) Plan {
+	p := rulesPlan(seed / 5)
+	p.Seed, p.Knobs.Sizes = seed, workload.TinySizes(plan.Dice(seed).Roll(0, 0))
+	p.Faults, p.Ops = []Fault{{ID: 1, Kind: "old-values"}}, nil
+	kind := []string{"one-account", "one-room", "one-message", "crowd", "sign-in-crowd"}[seed%5]
+	if strings.HasPrefix(kind, "one-") {
+		p.Faults = append(p.Faults, Fault{ID: 2, Kind: FaultKind(kind), Arg: 600})
+		return p
+	}
+	for id := range uint64(4) {
+		p.Ops = append(p.Ops, Op{ID: id + 1, Kind: OpKind(kind)})
+	}
+	return p
+}
+
+// core/chat and the model also agree when sizes are tiny, people show old values, and commands are about one thing.
+func TestRulesWithTinySizesAndOldValues(t *testing.T) {
+	t.Parallel()
+	for seed := range cmp.Or(*peopleWorlds, tier.Size[uint64](5, 100)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			p, o := peoplePlan(seed), Options{}
+			if seed%4 == 3 { // the judge has no rule for which rooms a cleanup leaves for later
+				p.Knobs.Sizes.Cleaned, o.Without = 1+int(seed%3), []string{"history"}
+			}
+			r := RunWith(p, o)
+			judge(t, fmt.Sprintf("-run 'TestRulesWithTiny/^%d$' -people-worlds=%d", seed, seed+1), &r)
+			if r.Failure == nil && r.Stats.Committed < 200 {
+				t.Errorf("only %d of the crowd's 600 commands have reached the log", r.Stats.Committed)
+			}
+		})
+	}
+}
+
+// A plan with a size that the chat cannot have is refused, with the size's name.
+func TestPlanWithBadSizeIsRefused(t *testing.T) {
+	for name, value := range map[string]int{"kept_posts": -1, "noted_authors": 63, "alerts": 2} {
+		_, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"knobs": {"sizes": {%q: %d}}}`, name, value)))
+		if err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s = %d: got %v", name, value, err)
+		}
+	}
+}
