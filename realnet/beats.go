@@ -27,9 +27,9 @@ type beats struct {
 
 // sessionBeats is a session's part, which belongs to the loop.
 type sessionBeats struct {
-	every    uint64 // ticks; 0: the client wants none
-	quiet    uint64 // ticks since the last frame
-	returnMs uint32 // as last told
+	every uint64 // ticks; 0: the client wants none
+	quiet uint64 // ticks since the last frame
+	last  *wire.Beat
 }
 
 // beatsAsked is a client's wire.Beats, on its way to the loop.
@@ -98,14 +98,19 @@ func (l *loop) tickBeats(now time.Duration) {
 		}
 		b.due = now + beatTick
 		s.quiet++
-		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0 // so that a new window does not go to all at once
-		if s.quiet >= s.every || hasTurn && s.returnMs != beat.ReturnMs {
+		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0 // so that news does not go to all at once
+		if s.quiet >= s.every || hasTurn && isNews(beat, s.last) {
 			c.beat(beat)
 		}
 	}
 	if b.due != 0 {
 		l.probe(b.current.Store)
 	}
+}
+
+// isNews says that a beat is worth sending to a client that gets enough other frames.
+func isNews(beat, last *wire.Beat) bool {
+	return beat.Current != last.Current || beat.ReturnMs != last.ReturnMs || !slices.Equal(beat.Lost, last.Lost)
 }
 
 func (l *loop) newBeat(current bool) *wire.Beat {
@@ -121,7 +126,7 @@ func (c *chatSession) beat(beat *wire.Beat) {
 	if !c.known.Load() {
 		beat = &wire.Beat{Current: beat.Current, Lost: beat.Lost}
 	}
-	c.beats.quiet, c.beats.returnMs = 0, beat.ReturnMs
+	c.beats.quiet, c.beats.last = 0, beat
 	c.out.beat(beat)
 	c.send()
 }

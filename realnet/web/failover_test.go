@@ -27,6 +27,20 @@ func TestBeatsAnnounceALostServer(t *testing.T) {
 	s.readUntil(`"current":true,"lost":[]`)
 }
 
+// A page that is never silent for long still gets a current beat, which ends its rush.
+func TestBeatsBringNewsToABusyPage(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := visit(t, start(t, Config{}, realnettest.Options{}), 0).signUp("ada").socket()
+	s.write(`{"beats":{"everyMs":1400}}`)
+	for range time.Tick(100 * time.Millisecond) {
+		s.write(`{"calls":[{"id":1,"whoami":{}}]}`)
+		if strings.Contains(s.readUntil(`"replies":[{`), `"current":true,"lost"`) {
+			return
+		}
+	}
+}
+
 // endsWithoutReason gives the last frame.
 func (s *testSocket) endsWithoutReason() (last string) {
 	for _, frame, err := s.Read(s.ctx); err == nil; _, frame, err = s.Read(s.ctx) {
