@@ -113,7 +113,11 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 		}
 		c = l.all[i]
 		s.Last = max(s.Last, c.Last) // the feed may be ahead of the answer
+		getsID := c.ID != s.ID
 		c.Summary, c.label = s, m.label(s.Name)
+		if getsID { // events go by the id, so its panes have missed them
+			m.inPanes(c.ID, (*pane).reload)
+		}
 	}
 	slices.SortStableFunc(l.all, func(a, b *conversation) int { return strings.Compare(a.label, b.label) })
 	return c
