@@ -47,6 +47,7 @@ type twins struct {
 	model  *pagerules.Page
 	random *rand.Rand
 	now    time.Duration
+	deaf   bool // sockets seldom open, so the page reaches its greatest patience
 
 	// Of browser.js. They are used too often to compile a script each time.
 	runTimer func(byMs float64) bool
@@ -77,7 +78,7 @@ var browser = compile(string(must(os.ReadFile("testdata/browser.js"))))
 
 func newTwins(script *goja.Program, seed uint64) *twins {
 	cfg := pagerules.Config{Servers: []int{3, 3, 5, 1, 2}[seed%5], Visible: seed%2 == 0, Seed: seed}
-	w := &twins{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0))}
+	w := &twins{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), deaf: seed%8 == 7}
 	cfg.Home = w.random.IntN(cfg.Servers)
 	w.model = pagerules.New(cfg)
 	w.vm.SetRandSource(func() float64 { return float64(pagerules.Chance(seed, w.now)) / pagerules.Chances })
@@ -192,7 +193,7 @@ func (w *twins) happen() {
 		w.answerInquiry()
 	case len(w.unanswered) > 0 && (s == nil || w.oneIn(5)):
 		w.answerRequest()
-	case s == nil:
+	case s == nil, w.deaf && !s.open && !w.oneIn(50):
 	case w.oneIn(20):
 		w.run("sockets[%d].onclose()", s.number)
 		w.step(pagerules.Closed{})
