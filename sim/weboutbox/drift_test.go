@@ -60,6 +60,7 @@ type twins struct {
 	lastCall        int
 	requests        []pagerules.Request // ever made
 	unanswered      []int               // their places
+	skewsMs         []float64           // of the page's clock at each request, from rounding
 }
 
 type twinSocket struct {
@@ -85,6 +86,9 @@ func newTwins(script *goja.Program, seed uint64) *twins {
 	must(0, w.vm.Set("did", func(what string, atMs float64) {
 		if at := time.Duration(atMs * 1e6); at < w.now-rounding {
 			what += fmt.Sprint(" at ", at)
+		}
+		if strings.HasPrefix(what, "ask") {
+			w.skewsMs = append(w.skewsMs, atMs-float64(w.now)/1e6)
 		}
 		w.pageDid = append(w.pageDid, what)
 	}))
@@ -215,6 +219,7 @@ func (w *twins) answerRequest() {
 	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
 	request, verdict := w.unanswered[i], min(pagerules.Verdict(w.random.IntN(4)), pagerules.Ready)
 	w.unanswered = slices.Delete(w.unanswered, i, i+1)
+	w.run("clock += %g", w.skewsMs[request]) // patience would multiply an error in the round trip by up to 64
 	w.run("answer(%d, %t, %t)", request, verdict != pagerules.NoAnswer, verdict == pagerules.Ready)
 	w.step(pagerules.Answered{Request: w.requests[request], Verdict: verdict})
 }
