@@ -54,6 +54,8 @@ const (
 	Lite = plan.Lite
 	Std  = plan.Std
 	Long = plan.Long
+
+	UnderLoad = plan.UnderLoad
 )
 
 // What may be wrong with a server during a liveness phase.

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	profileFlag = flag.String("profile", "lite", "size of the generated worlds: lite, std or long")
+	profileFlag = flag.String("profile", "lite", "size of the generated worlds: lite, std, long or load")
 	planFlag    = flag.String("plan", "", "run the plan in this file")
 	seedFlag    = flag.String("seed", "", "run the world of this seed: a number, or any text")
 	seedsFlag   = flag.String("seeds", "", "run one world for each seed of a range, such as 1-100")
@@ -101,8 +101,8 @@ func readPlan(t *testing.T, name string) Plan {
 // TestSeeds runs worlds from seeds: the one of -seed, those of -seeds, or else a fixed set.
 func TestSeeds(t *testing.T) {
 	from, to := seedRange(t, 60)
-	if !slices.Contains([]Profile{Lite, Std, Long}, Profile(*profileFlag)) {
-		t.Fatalf("-profile=%s: want lite, std or long", *profileFlag)
+	if !slices.Contains([]Profile{Lite, Std, Long, UnderLoad}, Profile(*profileFlag)) {
+		t.Fatalf("-profile=%s: want lite, std, long or load", *profileFlag)
 	}
 	if *htmlFlag != "" && from != to {
 		tell(t, "with several seeds, -html draws only a world that fails; -seed=N draws any")
@@ -157,7 +157,7 @@ func TestSeeds(t *testing.T) {
 	if seeds >= 50 && unmodelled > judged/10 {
 		t.Errorf("%d of %d operations were refused for reasons that the judge has no model of: the workload is off", unmodelled, judged)
 	}
-	if seeds >= 50 && all.Porcupine.Percent() < 90 {
+	if seeds >= 50 && profile != UnderLoad && all.Porcupine.Percent() < 90 {
 		t.Errorf("Porcupine has decided too little: %#v", all.Porcupine)
 	}
 }

@@ -22,6 +22,7 @@ type mutant struct {
 	explore                           string // the scope of sim/explore that finds it
 	shown                             string // the plan by which docs/internals/simulator.md shows it
 	alone                             string // the checker that must find it while all others are off
+	profile                           string // of the worlds that can find it, whatever --profile says
 
 	files    []string // that it touches …
 	packages []string // … and their packages, as go test wants them
@@ -124,7 +125,7 @@ func parseHeader(file, text string) (mutant, error) {
 	m := mutant{file: file}
 	fields := map[string]*string{"id": &m.id, "class": &m.class, "source": &m.source, "needs": &m.needs, "expects": &m.expects,
 		"policy": &m.policy, "survives": &m.survives, "tests": &m.tests, "explore": &m.explore, "shown": &m.shown, "alone": &m.alone,
-		"fallback": &m.fallback}
+		"fallback": &m.fallback, "profile": &m.profile}
 	head, diff, _ := strings.Cut(text, "\ndiff ")
 	var last *string
 	for line := range strings.Lines(head) {

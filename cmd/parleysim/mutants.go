@@ -81,7 +81,7 @@ A bug of your own needs no header and no number. Change the code, and then run:
 	f.IntVar(&c.from, "from", 0, "begin with seed `N`")
 	f.IntVar(&c.number, "seeds", 300, "try `N` seeds")
 	f.IntVar(&c.most, "most", 0, fmt.Sprintf("try more seeds, up to `N`-1, until %d of them have found the bug", few))
-	f.StringVar(&c.profile, "profile", string(sim.Std), "size of worlds: lite, std, long, or mixed")
+	f.StringVar(&c.profile, "profile", string(sim.Std), "size of worlds: lite, std, long, load, or mixed")
 	f.IntVar(&c.shards, "shards", 1, "divide the mutants into `N` shards, and try only one of them")
 	f.IntVar(&c.shard, "shard", 1, "with --shards: try shard number `K`")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "how many bugs are tried at the same time")
@@ -269,6 +269,9 @@ func (c *mutantsCommand) try(ctx context.Context, tree string, t *trial) error {
 	if m.policy != "" { // two runs may differ
 		flags = append(flags, "--twin")
 	}
+	if m.profile != "" {
+		flags = append(flags, "--profile="+m.profile)
+	}
 	if m.alone != "" {
 		flags = append(flags, "--only-checker="+m.alone)
 	}
@@ -285,7 +288,7 @@ func (c *mutantsCommand) try(ctx context.Context, tree string, t *trial) error {
 	if c.small {
 		t.small = c.shrunk(ctx, binary, &kills[0])
 	}
-	if c.ablate {
+	if c.ablate && m.profile == "" {
 		return c.ablated(ctx, binary, t)
 	}
 	return nil

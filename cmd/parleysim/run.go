@@ -58,6 +58,9 @@ func (c *runCommand) run() error {
 		return said(exitNo)
 	}
 	fmt.Fprintf(c.out, "%s: nothing found\n", r.String())
+	for _, line := range r.Story {
+		fmt.Fprintln(c.out, line)
+	}
 	return nil
 }
 

@@ -183,6 +183,9 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 	if n := len(t.Novelty); n == 0 || t.Novelty[n-1].Seeds != t.Seeds {
 		t.novelty()
 	}
+	if t.conditions.profile == string(sim.UnderLoad) { // such worlds have no marks, and no history
+		return
+	}
 	common, _ := sim.Marks()
 	for _, m := range common {
 		if t.Marks[m] == 0 {

@@ -36,7 +36,7 @@ const (
 )
 
 func (c *conditions) flags(f *pflag.FlagSet, profile string) {
-	f.StringVar(&c.profile, "profile", profile, "size of worlds: lite, std, long, or mixed (every fourth seed std, the others lite)")
+	f.StringVar(&c.profile, "profile", profile, "size of worlds: lite, std, long, load (work takes time), or mixed (every fourth seed std, the others lite)")
 	f.StringSliceVar(&c.noFaults, "no-fault", nil, "leave out faults of this `KIND`, such as crash; loss, dup, slow and late are those of single packets")
 	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, such as liveness")
 	f.StringVar(&c.only, "only-checker", "", "turn off all checkers except the one called `NAME`")
@@ -46,8 +46,8 @@ func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 
 // check refuses what no world could be run under.
 func (c *conditions) check() error {
-	if !slices.Contains([]string{mixed, string(sim.Lite), string(sim.Std), string(sim.Long)}, c.profile) {
-		return usage("--profile=%s: want lite, std, long or mixed", c.profile)
+	if !slices.Contains([]string{mixed, string(sim.Lite), string(sim.Std), string(sim.Long), string(sim.UnderLoad)}, c.profile) {
+		return usage("--profile=%s: want lite, std, long, load or mixed", c.profile)
 	}
 	if c.codec != "copy" && c.codec != "wire" {
 		return usage("--codec=%s: want copy or wire", c.codec)

@@ -12,6 +12,8 @@ type Catalog struct {
 	Ops    []OpKind
 	Marks  []Mark // that a fault may wait for
 	Mixers []Mixer
+
+	DrawLoad func(Plan) Plan // fills an empty plan of the profile UnderLoad
 }
 
 // FaultSpec says how seeds draw one kind of fault.

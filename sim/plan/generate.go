@@ -11,6 +11,9 @@ import (
 // Generate makes the plan of a seed: every family of faults is on or off, intensities differ, so
 // that seeds are unlike each other (swarm testing).
 func (c Catalog) Generate(seed uint64, profile Profile) Plan {
+	if profile == UnderLoad && c.DrawLoad != nil {
+		return c.DrawLoad(Plan{Format: planFormat, Seed: seed, Profile: profile})
+	}
 	d := Dice(seed)
 	size := sizes(profile)
 	r := d.Roll(planPurpose, 0)
@@ -31,22 +34,7 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	p.Failovers = profile != Lite || d.Roll(planPurpose, HashText("failovers")).Ppm(250_000)
 	p.Spares, p.Prefer = drawSpares(d.Roll(planPurpose, HashText("spares"))), true
 	p.Newest = len(p.Older) == 0 && d.Roll(planPurpose, HashText("newest")).Ppm(700_000)
-	p.Knobs.CutWithRows = d.Roll(planPurpose, HashText("cut with rows")).Ppm(500_000)
-	p.Knobs.Distant = d.Roll(planPurpose, HashText("distant")).Ppm(750_000)
-	if d.Roll(planPurpose, HashText("busy")).Ppm(250_000) { // as in production
-		p.Knobs.BusyDelay, p.Knobs.SlowSave = 4*p.Knobs.Effects, Span(time.Second)
-	}
-	if d.Roll(planPurpose, HashText("broadcasts")).Ppm(250_000) {
-		p.Knobs.BroadcastBytes = 512
-	} else if d.Roll(planPurpose, HashText("bursts")).Ppm(250_000) { // as in production
-		p.Knobs.BroadcastBytes, p.Knobs.TakeBursts = 512, true
-	}
-	if d.Roll(planPurpose, HashText("keep away")).Ppm(250_000) {
-		p.Knobs.KeepAway = Span(time.Second)
-	}
-	if d.Roll(planPurpose, HashText("stale for")).Ppm(750_000) {
-		p.Knobs.StaleFor = Span(300 * time.Millisecond)
-	}
+	p.Knobs.drawSwitches(d)
 	c.drawFaults(&p, 0, size.faults)
 	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == RotExport || f.Kind == RotInstall }) {
 		p.Knobs.Scrub = Span(200 * time.Millisecond) // few lives are long enough to wait for more
@@ -64,6 +52,36 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 		m.Mix(&p, d.Roll(planPurpose, HashText(m.Name)))
 	}
 	return p
+}
+
+// drawSwitches turns on all that production does in seven plans of ten. The others draw each switch by itself, because
+// older input logs are replayed without some.
+func (k *Knobs) drawSwitches(d Dice) {
+	draw := func(name string, ppm uint32) bool { return d.Roll(planPurpose, HashText(name)).Ppm(ppm) }
+	production := draw("production", 700_000)
+	on := func(name string, ppm uint32) bool { return production || draw(name, ppm) }
+	k.CutWithRows, k.Distant = on("cut with rows", 500_000), on("distant", 500_000)
+	k.TrackLost, k.CountQueued = on("track lost", 500_000), on("count queued", 500_000)
+	if on("busy", 250_000) {
+		k.BusyDelay, k.SlowSave = 4*k.Effects, Span(time.Second)
+	}
+	if !production && draw("broadcasts", 750_000) { // as with --pace-large-rooms
+		k.BroadcastBytes = 512
+	} else if on("bursts", 250_000) {
+		k.BroadcastBytes, k.TakeBursts = 512, true
+	}
+	if on("keep away", 250_000) {
+		k.KeepAway = Span(time.Second)
+	}
+	if on("stale for", 500_000) {
+		k.StaleFor = Span(300 * time.Millisecond)
+	}
+	if on("short delay", 500_000) {
+		k.ShortDelay = k.Effects / 5
+	}
+	if on("drain", 500_000) {
+		k.DrainEvery = Span(100 * time.Millisecond) // so that faults meet the drain of a few feeds
+	}
 }
 
 // size is what a profile says about a plan.

@@ -52,6 +52,8 @@ type Plan struct {
 	Team   bool `json:"team,omitempty"`   // it is founded with a minimum for passwords and a schedule of backups
 
 	AllRules bool `json:"all_rules,omitempty"` // a crowd also gives the commands that it otherwise leaves to clients
+
+	Load *Load `json:"load,omitempty"` // nil: work takes no time
 }
 
 // planFormat is raised when an older plan would mean something else.
@@ -65,6 +67,8 @@ const (
 	Lite Profile = "lite" // some ten virtual seconds, some two hundred operations
 	Std  Profile = "std"  // a minute, some fifteen hundred operations
 	Long Profile = "long" // ten minutes, with what only builds up in them
+
+	UnderLoad Profile = "load" // thousands of pages, and servers whose work takes time
 )
 
 // Knobs make rare things common, without a hook in production code.
@@ -105,6 +109,12 @@ type Knobs struct {
 	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config
 
 	Sizes chat.Sizes `json:"sizes,omitzero"`
+
+	// As in replica.Config:
+	TrackLost   bool `json:"track_lost,omitempty"`
+	ShortDelay  Span `json:"short_delay,omitempty"`
+	CountQueued bool `json:"count_queued,omitempty"`
+	DrainEvery  Span `json:"drain_every,omitempty"` // 0: a planned stop resigns at once
 }
 
 // Op is one thing that a client does when it has done the one before.

@@ -40,6 +40,11 @@ func (c Catalog) Check(p *Plan) error {
 			return fmt.Errorf("liveness: %w", err)
 		}
 	}
+	if p.Load != nil {
+		if err := p.checkLoad(); err != nil {
+			return fmt.Errorf("load: %w", err)
+		}
+	}
 	for _, f := range p.Faults {
 		if err := c.checkFault(p, f); err != nil {
 			return fmt.Errorf("fault %d: %w", f.ID, err)

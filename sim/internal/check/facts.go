@@ -42,6 +42,7 @@ type facts struct {
 	levels   levelFacts
 	places   placeFacts
 	files    fileFacts
+	feeds    feedFacts
 
 	in replica.Input // of the step that is being checked
 
@@ -84,6 +85,8 @@ func (k *Checks) statusAgrees(step view.Step) {
 	rowless, mending := f.condemned, f.holes && (st.Mending != "" || f.saving != nil && f.members == nil)
 	f.in = in
 	k.took(s, in, mending)
+	stopping := f.resigning || f.feeds.drainAsked != 0
+	f.resigning = f.resigning || stopping && st.Feeds == 0
 	f.holes = f.holes && st.Mending != ""
 	if st.Mending != "" {
 		k.mends(s)
@@ -102,8 +105,8 @@ func (k *Checks) statusAgrees(step view.Step) {
 		k.fail(ofQuarantine, "n%d calls its rows a copy, which has no voice in comparisons, but it has made them itself or proven them", s.ID)
 	case f.copy && !st.Copy:
 		k.fail(ofQuarantine, "n%d counts its rows as its own, but they came in a snapshot and no comparison has proven them", s.ID)
-	case st.Resigning != f.resigning:
-		k.fail(ofLiveness, "n%d says that it resigns: %t; it was asked to: %t", s.ID, st.Resigning, f.resigning)
+	case st.Resigning != stopping:
+		k.fail(ofLiveness, "n%d says that it resigns: %t; it was asked to: %t", s.ID, st.Resigning, stopping)
 	case st.Short != f.short || st.Full != f.full:
 		k.fail(ofLatency, "n%d says that it is short of space: %t, full: %t; by what its shell has told it, %t and %t", s.ID, st.Short, st.Full, f.short, f.full)
 	case slices.Contains(s.Out.Notes, replica.Note{Kind: replica.BallastWanted}) && !(f.full && SoleVoter(s.InForce(), s.ID)):
@@ -136,6 +139,8 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 		f.levels.hear(in)
 	case replica.Resign:
 		f.resigning = true
+	case replica.Drain:
+		f.feeds.drainAsked = k.w.LocalTime(s)
 	case replica.Disk:
 		if !mending {
 			f.short = in.Free < k.w.Config(s).SoftSpace

@@ -46,6 +46,7 @@ var checkers = [...]func() Checker{
 	programsChecker,
 	porcupineChecker,
 	signInChecker,
+	availabilityChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

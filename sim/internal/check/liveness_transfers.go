@@ -133,7 +133,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 		l.wished[asked.IDs[0]] = now
 	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
-	mustGo := f.resigning || f.short || f.condemned || f.busySince != 0 && now-f.busySince >= timing.ElectionBase
+	_, drains := f.in.(replica.Drain)
+	mustGo := drains || f.resigning || f.short || f.condemned || f.busySince != 0 && now-f.busySince >= timing.ElectionBase
 	k.givesUp(s, in, begun || mustGo || leaves)
 	if !begun {
 		return

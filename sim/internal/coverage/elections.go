@@ -75,7 +75,9 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 			w.watchBallot(s, m)
 		}
 	}
-	if _, ok := in.(replica.Resign); ok && was.Role.Kind == raft.Leader {
+	_, resign := in.(replica.Resign)
+	_, drain := in.(replica.Drain)
+	if (resign || drain) && was.Role.Kind == raft.Leader {
 		w.mark(ResignAsked, s.Name)
 	}
 	if s.Out.Idle {

@@ -164,6 +164,10 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 }
 
 func sizeOf(p *plan.Plan) string {
+	if l := p.Load; l != nil {
+		return fmt.Sprintf("seed %d %s: %s, %s, %s, %s a second", p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"),
+			describe.Count(p.Voters, "node"), describe.Count(l.Pages, "page"), describe.Count(l.Messages+l.BusyRoom, "message"))
+	}
 	dice := "dice on"
 	if p.Still {
 		dice = "dice off, " + describe.Count(len(p.Deviations), "accident")

@@ -21,6 +21,14 @@ func Summary(r *result.Result, picture string) string {
 	line := func(label, text string) { fmt.Fprintf(&b, "%-10s %s\n", label, describe.OneLine(text)) }
 	s := &r.Stats
 	line("world", whoRan(r))
+	if r.Plan.Load != nil {
+		for _, text := range r.Story {
+			line("", text)
+		}
+		word, why := checkersVerdict(r)
+		line("checkers", word+": "+why)
+		return b.String()
+	}
 	line("faults", faultsByFamily(s.Faults))
 	for _, f := range mainFaults(r) {
 		_, text := ExplainFault(f.Kind, string(f.On))
@@ -47,8 +55,11 @@ func whoRan(r *result.Result) string {
 	if r.Plan.Spares > 0 {
 		servers += ", " + describe.Count(r.Plan.Spares, "spare")
 	}
-	return fmt.Sprintf("%s and %s ran for %s of virtual time", servers, describe.Count(r.Plan.Clients, "client"),
-		tenths(r.Stats.Virtual))
+	clients := describe.Count(r.Plan.Clients, "client")
+	if r.Plan.Load != nil {
+		clients = describe.Count(r.Plan.Load.Pages, "page")
+	}
+	return fmt.Sprintf("%s and %s ran for %s of virtual time", servers, clients, tenths(r.Stats.Virtual))
 }
 
 func faultsByFamily(counts result.FaultCounts) string {

@@ -27,6 +27,8 @@ type Result struct {
 	LowUse  bool     // less than a fifth of what was tried was answered before all healed
 	Failure *Failure // nil: nothing was found
 	Stopped string   // at Options.Until: the state of everybody
+
+	Story []string // of a plan with a Load: its faults and elections, and how long pages were away
 }
 
 // Failure is the first thing that was found wrong.
@@ -82,6 +84,8 @@ type Stats struct {
 	EpilogueCalls     int               // answered calls of the epilogue, which the judge and Porcupine have got in histories of their own
 	EpilogueUnjudged  int               // those of them that only Porcupine has got, because they follow a command that the judge has no rule for
 	EpiloguePorcupine crosscheck.Counts // of these histories. Each begins with the commands that its log had already
+
+	ReturnHeat int // like Heat, for pages that have lost their server; only plans with a Load have any
 }
 
 // EachHeat says of every time limit how near the run has come to it, in percent.
@@ -90,6 +94,9 @@ func (s *Stats) EachHeat(do func(name string, percent int)) {
 	do("latency", s.LatencyHeat)
 	do("hung-disk", s.HungHeat)
 	do("change", s.ChangeHeat)
+	if s.ReturnHeat > 0 {
+		do("return", s.ReturnHeat)
+	}
 }
 
 // FaultCounts counts by kind.

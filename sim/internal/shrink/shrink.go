@@ -92,9 +92,14 @@ const rounds = 4
 
 func (s *shrinker) search() {
 	s.pass("whom faults hit", s.pin)
-	s.settle()
-	s.pass("dice", s.stopDice)
-	s.settle()
+	if s.plan().Load != nil {
+		s.pass("faults", s.thinFaults)
+		s.pass("load", s.lightenLoad)
+	} else {
+		s.settle()
+		s.pass("dice", s.stopDice)
+		s.settle()
+	}
 	s.out.Whole = !s.over
 }
 

@@ -14,6 +14,7 @@ const (
 	ResendChunks   = 500 * time.Millisecond // until the chunks of a snapshot are sent again
 	HoldCalls      = time.Second            // a replica keeps a call so long that it cannot serve
 	ClientSilence  = 700 * time.Millisecond // … and a client believes one that says nothing to be gone
+	HoldFeeds      = 12 * ElectionBase      // by a server without a leader at most, from its last contact
 	StopLimit      = 5 * time.Second        // a server that resigns ends by then
 )
 

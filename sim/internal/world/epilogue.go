@@ -66,6 +66,7 @@ func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
 	plain.MaxQueue, plain.Lease, plain.MaxDevices, plain.DigestEvery = k.MaxQueue, k.Lease, k.MaxDevices, k.DigestEvery
 	plain.PurgeAfter, plain.Sizes = k.PurgeAfter, k.Sizes
+	plain.TrackLost, plain.CountQueued = k.TrackLost, k.CountQueued
 	return plain
 }
 

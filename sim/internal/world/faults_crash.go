@@ -139,7 +139,11 @@ func (w *World) stop(s *Server, down time.Duration) {
 	}
 	s.leaving, s.away, s.led = true, down, s.Leads()
 	s.later(5*time.Second, "stop", func() { w.kill(s, down) })
-	s.take(replica.Resign{})
+	if w.Plan.Knobs.DrainEvery != 0 && !s.Older {
+		s.take(replica.Drain{})
+	} else {
+		s.take(replica.Resign{})
+	}
 }
 
 func (w *World) killClient(c *Client, down time.Duration) {

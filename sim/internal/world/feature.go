@@ -6,6 +6,7 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/load"
 	"parley/sim/plan"
 )
 
@@ -43,7 +44,7 @@ type Epilogue struct {
 
 // CatalogOf returns all that the plans of worlds with these features may hold.
 func CatalogOf(features []Feature) plan.Catalog {
-	c := plan.Catalog{Marks: slices.Concat(coverage.Marks(), check.Marks())}
+	c := plan.Catalog{Marks: slices.Concat(coverage.Marks(), check.Marks()), DrawLoad: load.Generate}
 	for _, f := range features {
 		for _, fault := range f.Faults {
 			c.Faults = append(c.Faults, fault.Spec)

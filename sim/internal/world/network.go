@@ -223,7 +223,7 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 		c.Raft = &m
 	case msg.Presence != nil:
 		p := *msg.Presence
-		p.Items = slices.Clone(p.Items)
+		p.Items, p.Lost = slices.Clone(p.Items), slices.Clone(p.Lost)
 		for i := range p.Items {
 			p.Items[i].Marks = slices.Clone(p.Items[i].Marks)
 		}

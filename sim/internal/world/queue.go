@@ -123,6 +123,9 @@ func eventBudget(p *plan.Plan) uint64 {
 	if p.Knobs.MaxInflight == 0 && p.Knobs.MaxAppend < 1000 {
 		budget *= 10
 	}
+	if p.Load != nil {
+		budget += 2_000 * uint64(p.Load.Pages)
+	}
 	return budget
 }
 

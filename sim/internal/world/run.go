@@ -31,6 +31,10 @@ func (w *World) Live() {
 	}()
 	defer w.outliner.endStep()
 	w.outliner.phase("chaos")
+	if w.underLoad != nil {
+		w.underLoad.Run()
+		return
+	}
 	w.run(time.Duration(w.Plan.Chaos))
 	w.outliner.phase("liveness")
 	w.duty()
@@ -77,6 +81,9 @@ func (w *World) statistics() result.Stats {
 
 // Result has the history judged, and returns what the run came to.
 func (w *World) Result() result.Result {
+	if w.underLoad != nil {
+		return w.loadResult()
+	}
 	w.trace.end(w)
 	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace)}
 	r.Pinned.Faults = w.pinned

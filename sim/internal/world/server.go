@@ -163,6 +163,9 @@ func (w *World) config(s *Server) replica.Config {
 		cfg.CheckResetLinks = true
 		cfg.CompareRenewals = true
 		cfg.BroadcastBytes, cfg.TakeBursts = w.Plan.Knobs.BroadcastBytes, w.Plan.Knobs.TakeBursts
+		cfg.TrackLost, cfg.CountQueued = w.Plan.Knobs.TrackLost, w.Plan.Knobs.CountQueued
+		cfg.ShortDelay = time.Duration(w.Plan.Knobs.ShortDelay)
+		cfg.DrainAbove, cfg.DrainEvery = 1, time.Duration(w.Plan.Knobs.DrainEvery)
 	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production
 		cfg.OpenCalls, cfg.AnswerBytes, cfg.Share = 0, 0, 0

@@ -60,6 +60,9 @@ func (t *trace) message(p *replica.PeerMessage) {
 		}
 	}
 	if p.Presence != nil {
+		for _, id := range p.Presence.Lost {
+			t.add(uint64(id))
+		}
 		for i := range p.Presence.Items {
 			item := &p.Presence.Items[i]
 			t.add(binary.BigEndian.Uint64(item.Device[:8]), item.Epoch, item.Cursor, uint64(len(item.Marks)))

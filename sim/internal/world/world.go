@@ -19,6 +19,7 @@
 //	outline.go                    what the picture shows: the states of servers and links, and the way of each call
 //	explanation.go, diagnosis.go  what a failure says beside its rule
 //	feature.go, view.go           what packages workload and check see of all that
+//	load.go                       worlds in which work takes time, which package load runs
 //	own.go                        checks and faults that a caller brings
 package world
 
@@ -34,6 +35,7 @@ import (
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
+	"parley/sim/internal/load"
 	"parley/sim/internal/result"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/view"
@@ -54,6 +56,8 @@ type World struct {
 	Clients []*Client
 	links   links
 	streams streams
+
+	underLoad *load.Cluster // stands in for all of those if the plan has a Load
 
 	deliveries []*delivery // that are free
 
@@ -160,6 +164,10 @@ func New(p plan.Plan, o Config) *World {
 	w.moves = newCrowdMoves(p.Moves)
 	w.beginStep("begin", -1)
 	w.outliner = newOutliner(w)
+	if p.Load != nil {
+		w.underLoad = w.newLoad()
+		return w
+	}
 	w.birth()
 	w.schedule()
 	w.scheduleSends()

@@ -1,0 +1,97 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// Availability is the checker of failovers as clients feel them. This file has the rules for single steps of a server.
+// Those for a cluster under load are in package load.
+const Availability = "availability"
+
+const (
+	feedsHeld     plan.Mark = "feeds held without a leader"
+	feedMoved     plan.Mark = "feed moved before a stop"
+	lossAnnounced plan.Mark = "loss of a member announced"
+)
+
+func availabilityChecker() Checker {
+	return Checker{
+		Name:   Availability,
+		Demand: "healthy servers keep their leader and their clients, the others let theirs go, and those are back in time",
+		Marks:  []plan.Mark{feedsHeld, feedMoved, lossAnnounced},
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Stepped: func(step view.Step) {
+				now := k.w.LocalTime(step.Server)
+				k.announces(step, now)
+				k.letsGo(step, now)
+				k.drains(step.Server, now)
+			}}
+		},
+	}
+}
+
+// feedFacts say how long a server may keep its feeds, by its own clock.
+type feedFacts struct {
+	heard      time.Duration // the last message of raft
+	leaderless time.Duration // since when, if it knows no leader
+	drainAsked time.Duration // 0: never
+}
+
+// announces demands that a server calls nobody lost whom it has just heard, because pages would leave that one.
+func (k *Checks) announces(step view.Step, now time.Duration) {
+	in, ok := step.In.(replica.Peer)
+	if !ok || in.Message.Raft == nil {
+		return
+	}
+	s := step.Server
+	k.facts[s.ID].feeds.heard = now
+	lost := s.Machine.Lost(now)
+	if len(lost) == 0 {
+		return
+	}
+	k.found.Mark(lossAnnounced, s.Name)
+	if slices.Contains(lost, in.Message.From) || slices.Contains(lost, s.ID) {
+		k.fail(Availability, "n%d has just heard n%d, and announces that %v are lost", s.ID, in.Message.From, lost)
+	}
+}
+
+// letsGo demands that a server without a leader ends its feeds, so that their readers go elsewhere.
+func (k *Checks) letsGo(step view.Step, now time.Duration) {
+	s, f := step.Server, &k.facts[step.Server.ID].feeds
+	if step.Was.Role != s.Status.Raft.Role && step.Was.Role.Leader != 0 {
+		f.leaderless = now
+	}
+	if s.Status.Raft.Role.Leader != 0 || s.Status.Feeds == 0 {
+		return
+	}
+	k.Looked(Availability)
+	if now < f.leaderless+timing.ElectionBase {
+		return
+	}
+	k.found.Mark(feedsHeld, s.Name)
+	if !k.w.Config(s).TrackLost || now >= min(f.heard, f.leaderless)+timing.HoldFeeds {
+		k.fail(Availability, "n%d has known no leader for %v, and still has %d feeds", s.ID, now-f.leaderless, s.Status.Feeds)
+	}
+}
+
+// drains demands that only a planned stop moves feeds, that it takes no new ones, and that it ends.
+func (k *Checks) drains(s *view.Server, now time.Duration) {
+	asked := k.facts[s.ID].feeds.drainAsked
+	moves := slices.ContainsFunc(s.Out.Closings, func(c replica.Closing) bool { return c.Moved })
+	switch {
+	case moves && asked == 0:
+		k.fail(Availability, "n%d moves a feed away, and was not asked to stop", s.ID)
+	case asked != 0 && len(s.Out.Attached) > 0:
+		k.fail(Availability, "n%d takes a new feed while it stops", s.ID)
+	case asked != 0 && s.Status.Feeds > 0 && now > asked+replica.DrainWithin:
+		k.fail(Availability, "n%d still has %d feeds, %v after it was asked to stop", s.ID, s.Status.Feeds, now-asked)
+	case moves:
+		k.found.Mark(feedMoved, s.Name)
+	}
+}

@@ -1,0 +1,309 @@
+package load
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/plan"
+)
+
+// checker demands that the cluster recovers by itself. sim/docs/load.md lists its rules, and limits.go has their times.
+type checker struct {
+	*Cluster
+	done bool
+
+	elections, transfers int       // that the faults so far still explain
+	transferTerm         raft.Term // the last one for which a leader has named its successor
+
+	majorityLost time.Duration                     // since when; 0: a majority is healthy
+	mayLoseUntil [plan.MaxVoters + 1]time.Duration // pages may leave a server so long, though it is healthy again
+	changed      time.Duration                     // when a fault has last begun or ended
+	calmSince    time.Duration                     // no page has been away
+	returns      returns
+}
+
+// absence is a page's time without a feed at a healthy server.
+type absence struct {
+	since, due  time.Duration // 0: it has such a feed
+	connections int           // that it has begun meanwhile
+}
+
+// returns sums up absences for the story.
+type returns struct {
+	pages, connections int
+	visible, hidden    time.Duration // the longest
+}
+
+const lookEvery = 50 * time.Millisecond
+
+func (c *Cluster) fail(format string, args ...any) { c.host.Fail(check.Availability, format, args...) }
+
+// healthy counts the servers without a fault. quorum of them are a majority.
+func (k *checker) healthy() (n int) {
+	for _, s := range k.servers {
+		if s.fault == nil {
+			n++
+		}
+	}
+	return n
+}
+
+func (k *checker) quorum() int { return len(k.servers)/2 + 1 }
+
+// struck is called before a fault has its effect.
+func (k *checker) struck(s *server) {
+	k.changed = k.now()
+	if leader := k.leader(); leader == s || leader == nil {
+		k.transfers++ // the winner may hand over to a lower voter
+		if s.suffers(plan.Resign) {
+			k.transfers++
+		} else {
+			k.elections++
+		}
+	}
+	if k.healthy() < k.quorum() && k.majorityLost == 0 {
+		k.majorityLost = k.now()
+	}
+	for _, p := range k.pages {
+		switch {
+		case p.absence.due != 0:
+			k.expect(p, p.limitOfSearch())
+		case p.feedAt == s && !s.suffers(plan.Resign):
+			k.expect(p, p.limitAfter(s.fault))
+		}
+	}
+}
+
+// healing is called before a fault ends.
+func (k *checker) healing(s *server) {
+	k.changed, k.mayLoseUntil[s.id] = k.now(), k.now()+suspicionLasts
+	for _, p := range k.pages {
+		if p.feedAt == s {
+			p.absence = absence{}
+		}
+	}
+	if k.majorityLost == 0 || k.healthy()+1 < k.quorum() {
+		return
+	}
+	if k.mayFallApart() {
+		k.elections, k.transfers = k.elections+1, k.transfers+1
+		for _, other := range k.servers {
+			k.mayLoseUntil[other.id] = k.now() + suspicionLasts
+		}
+	}
+	k.majorityLost = 0
+	for _, p := range k.pages {
+		if p.absence.due != 0 {
+			k.expect(p, p.limitOfSearch())
+		}
+	}
+}
+
+// mayFallApart says that the majority is gone for more than a short stall.
+func (k *checker) mayFallApart() bool {
+	if k.majorityLost == 0 {
+		return false
+	}
+	for _, s := range k.servers {
+		if s.fault == nil {
+			continue
+		}
+		known := s.fault.began+lossKnownAfter <= k.majorityLost
+		stalls := s.suffers(plan.Pause) && s.fault.began == k.majorityLost && s.fault.lasts <= shortStall
+		if !known && !stalls {
+			return true
+		}
+	}
+	return false
+}
+
+// expect gives a page at least so long from now to get a feed at a healthy server.
+func (k *checker) expect(p *page, within time.Duration) {
+	if p.absence.due == 0 {
+		p.absence = absence{since: k.now()}
+	}
+	p.absence.due = max(p.absence.due, k.now()+within)
+}
+
+// leaving is called when a page gives up its feed, or is told to.
+func (k *checker) leaving(p *page) {
+	switch s := p.feedAt; {
+	case p.absence.due != 0:
+	case s.fault != nil:
+		k.expect(p, p.limitAfter(s.fault))
+	case k.now() < k.mayLoseUntil[s.id] || k.mayFallApart():
+		k.expect(p, p.limitOfSearch())
+	default:
+		k.fail("a healthy server loses a page\n%v leaves n%d", p, s.id)
+	}
+}
+
+func (k *checker) returned(p *page) {
+	a, r := p.absence, &k.returns
+	if a.due == 0 {
+		return
+	}
+	if fault := p.feedAt.fault; fault != nil {
+		k.expect(p, p.limitAfter(fault))
+		return
+	}
+	away := k.now() - a.since
+	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
+	r.pages, r.connections, p.absence = r.pages+1, r.connections+a.connections, absence{}
+	switch {
+	case p.latency == phoneLatency:
+	case p.visible:
+		r.visible = max(r.visible, away)
+	default:
+		r.hidden = max(r.hidden, away)
+	}
+}
+
+// roleChanged is called before p.role changes.
+func (k *checker) roleChanged(p *process, role raft.Role) {
+	switch {
+	case k.phase == founding:
+	case role.Kind == raft.Leader:
+		k.host.Stats.Elections++
+		left, how := &k.elections, "an election"
+		if role.Term == k.transferTerm {
+			left, how = &k.transfers, "a transfer"
+		}
+		k.say("n%d leads term %d, after %s", p.id, role.Term, how)
+		*left--
+		if *left < 0 {
+			k.fail("n%d leads term %d after %s that no fault explains", p.id, role.Term, how)
+		}
+	case p.role.Kind == raft.Leader:
+		k.say("n%d leads no more", p.id)
+	}
+}
+
+// stepped looks at what one step has sent.
+func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMessage) {
+	for _, m := range sends {
+		if m.Raft != nil && m.Raft.Kind == raft.TimeoutNow {
+			k.transferTerm = m.Raft.Term + 1
+		}
+		if ack, ok := in.(replica.Ack); ok && m.Presence != nil && m.Presence.Now && p.byID[ack.Conn] != nil {
+			k.hurried(p, p.byID[ack.Conn].page)
+		}
+	}
+}
+
+// hurried is called when an acknowledgement asks for a commit of its own. Only a queue that is filling up is worth that.
+func (k *checker) hurried(p *process, reader *page) {
+	feed, _ := p.machine.Chat().Attach(chat.DeviceID(reader.device))
+	if queued := feed.Length - feed.Cursor; queued < chat.RoomQueue/2 {
+		k.fail("a reader forces a commit\n%v at n%d has only %d of %d events in its queue", reader, p.id, queued, chat.RoomQueue)
+	}
+}
+
+// saving demands that rows do not pile up while each commit needs this server's disk.
+func (k *checker) saving(p *process, s *replica.Save) {
+	if len(s.Effects) == 0 || k.healthy() != k.quorum() || k.healthy() == len(k.servers) || p.fault != nil {
+		return
+	}
+	for _, other := range k.servers {
+		if other.suffers(plan.Resign) && other.process != nil {
+			return
+		}
+	}
+	first, last := k.log[p.disk.Applied].at, k.log[s.Applied-1].at
+	gathered, takes := last-max(first, k.changed+lossKnownAfter), p.scaled(times(len(s.Effects), rowCost))
+	if gathered > gatherAtMost && takes > holdUpAtMost {
+		k.fail("rows hold up commits while a server is down\nn%d has gathered %d rows for %v, and needs %v to save them",
+			p.id, len(s.Effects), rounded(last-first), rounded(takes))
+	}
+}
+
+// watch looks at the deadlines again and again, until all has been calm for a while.
+func (k *checker) watch() {
+	k.host.Looked(check.Availability)
+	if stopping := k.watchServers(); k.majorityLost != 0 || k.watchPages() > 0 || stopping {
+		k.calmSince = k.now()
+	} else if r := k.returns; r.pages > 0 {
+		k.say("%d pages are back, with %d connections. Phones apart, visible ones were away for up to %v, hidden ones for %v",
+			r.pages, r.connections, rounded(r.visible), rounded(r.hidden))
+		k.returns = returns{}
+	}
+	if k.now() < max(time.Duration(k.plan.Chaos), k.calmSince+calmFor) {
+		k.host.After(lookEvery, "look", 0, k.watch)
+		return
+	}
+	k.phase = ending
+	k.awaitMessages(k.now() + settleWithin)
+}
+
+// watchServers says whether a server is still moving its pages away.
+func (k *checker) watchServers() (stopping bool) {
+	for _, s := range k.servers {
+		switch {
+		case s.process == nil:
+		case s.suffers(plan.Resign):
+			stopping, k.changed = true, k.now()
+		case s.suffers(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+letGoWithin && s.process.feeds > 0:
+			k.fail("n%d is cut off from its peers, and still has %d feeds after %v", s.id, s.process.feeds, letGoWithin)
+		}
+	}
+	return stopping
+}
+
+func (k *checker) watchPages() (away int) {
+	var late *page
+	for _, p := range k.pages {
+		if p.absence.due != 0 {
+			away++
+			if k.now() > p.absence.due {
+				late = p
+			}
+		}
+	}
+	if late != nil {
+		k.fail("pages are not back in time\n%v has been away for over %v, and has begun %d connections; %d pages are away",
+			late, rounded(late.absence.due-late.absence.since), late.absence.connections, away)
+	}
+	return away
+}
+
+func (k *checker) awaitMessages(until time.Duration) {
+	missing := k.missing()
+	k.done = missing == "" || k.now() >= until
+	if !k.done {
+		k.host.After(lookEvery, "look", 0, func() { k.awaitMessages(until) })
+	} else if missing != "" {
+		k.fail("the cluster is still behind %v after people have stopped writing\n%s", settleWithin, missing)
+	}
+}
+
+// missing names a page that waits for an answer, or that has not exactly the messages which were acknowledged.
+func (k *checker) missing() string {
+	for _, p := range k.pages {
+		if len(p.commands)+len(p.calls) > 0 {
+			return fmt.Sprintf("%v has %d commands to send, and %d open calls", p, len(p.commands), len(p.calls))
+		}
+		for kind, r := range p.rooms {
+			if p.seen[kind] != r.sent {
+				return fmt.Sprintf("%v has %d messages of %s, where %d were sent", p, p.seen[kind], r.name, r.sent)
+			}
+		}
+	}
+	return ""
+}
+
+func (p *page) String() string {
+	kind := "hidden"
+	if p.visible {
+		kind = "visible"
+	}
+	if p.older {
+		kind += ", of 0.4"
+	}
+	return fmt.Sprintf("page %d (%s, round trip %v)", p.number, kind, rounded(2*p.latency))
+}
+
+func rounded(d time.Duration) time.Duration { return d.Round(time.Millisecond) }

@@ -1,0 +1,85 @@
+package load
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// outage is a fault that has struck.
+type outage struct {
+	kind  plan.FaultKind
+	began time.Duration
+	lasts time.Duration // a stopped server stays down so long
+	pages int           // that the server had
+}
+
+func (s *server) suffers(kind plan.FaultKind) bool { return s.fault != nil && s.fault.kind == kind }
+
+func (c *Cluster) scheduleFaults() {
+	for _, f := range c.plan.Faults {
+		c.host.After(time.Duration(f.At)-c.now(), "fault", f.ID, func() {
+			if s := c.victim(f); s != nil && s.fault == nil && f.At <= c.plan.Chaos {
+				s.strike(f)
+			}
+		})
+	}
+}
+
+// victim is nil if nobody fits.
+func (c *Cluster) victim(f plan.Fault) *server {
+	if kind, n := f.On.Place(); kind == 'n' {
+		return c.servers[n-1]
+	}
+	leader := c.leader()
+	if f.On != plan.TheNext {
+		return leader
+	}
+	if i := slices.IndexFunc(c.servers, func(s *server) bool { return s != leader && s.fault == nil }); i >= 0 {
+		return c.servers[i]
+	}
+	return nil
+}
+
+func (s *server) strike(f plan.Fault) {
+	p := s.process
+	f.On = plan.Target(tape.Node(s.id).String())
+	s.host.Struck(f)
+	s.say("%s of n%d for %v, which is a %v and has %d feeds", f.Kind, s.id, f.For, p.role.Kind, p.feeds)
+	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), pages: p.feeds}
+	s.checker.struck(s)
+	switch f.Kind {
+	case plan.Crash:
+		p.stopped()
+	case plan.Resign:
+		p.post(replica.Drain{})
+		p.after(stopLimit, p.stopped)
+	case plan.Pause:
+		p.frozen = true
+		p.outline()
+		s.host.Tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.id), M: uint64(f.For)})
+		s.healLater(p.wake)
+	case plan.Isolate:
+		s.healLater(func() {})
+	}
+}
+
+// stopLimit is how long realnet waits for a replica that drains.
+const stopLimit = replica.DrainWithin + time.Second
+
+func (p *process) stopped() {
+	p.exit()
+	p.healLater(p.start)
+}
+
+func (s *server) healLater(heal func()) {
+	s.host.After(s.fault.lasts, "heal", uint64(s.id), func() {
+		s.say("n%d is back", s.id)
+		s.checker.healing(s)
+		s.fault = nil
+		heal()
+	})
+}

@@ -1,0 +1,273 @@
+package load
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/pagerules"
+)
+
+// gateway is a server's side of the pages' connections, as in realnet/gateway*.go.
+type gateway struct {
+	acceptor, writer goroutine
+	backlog          []*connection                // wait to be accepted
+	connections      []*connection                // all, also closed ones until the next beat
+	byID             map[replica.Conn]*connection // those with a session; looked up only
+	forwards         []forward
+}
+
+// ownConn is that of the server's own calls. Calls that a peer forwards have its id.
+const ownConn replica.Conn = 0
+
+// connection is a WebSocket, or one request of a search. Each has a handshake of its own.
+type connection struct {
+	id       replica.Conn
+	page     *page
+	process  *process           // nil: nothing listens
+	request  *pagerules.Request // nil: it is a socket
+	up, down stream
+	left     bool // the page has closed it
+
+	// Of the server:
+	closed    bool
+	reader    goroutine
+	outbox    *frame       // nil: nothing waits for the writer
+	command   replica.Call // the last one, in case it has to be forwarded
+	hasFeed   bool
+	beatTicks int // 0: it wants no beats
+	quiet     int // ticks since the last frame
+	lastBeat  *beat
+}
+
+// frame is what a page reads of a server's frame.
+type frame struct {
+	attached *replica.Attached
+	events   []chat.Event
+	replies  []reply
+	probe    pagerules.Verdict
+	beat     *beat
+	ended    bool // it closes the feed, with a reason
+	last     bool // the socket closes after it
+}
+
+type reply struct {
+	id    uint64
+	class session.Class
+	code  string
+	pos   replica.Pos
+}
+
+// forward is a command that waits for the leader's answer.
+type forward struct {
+	conn   *connection
+	call   uint64
+	leader raft.ID
+}
+
+// toServer has something arrive at the server's kernel.
+func (c *connection) toServer(do func()) {
+	c.process.after(c.up.delay(c.page.now(), c.page.latency), do)
+}
+
+// send has the server read a frame.
+func (c *connection) send(do func(*process)) {
+	c.toServer(func() {
+		c.process.work(&c.reader, readCost, func() {
+			if !c.closed {
+				do(c.process)
+			}
+		})
+	})
+}
+
+func (c *connection) toPage(do func()) {
+	c.page.after(c.down.delay(c.page.now(), c.page.latency), func() {
+		if !c.left {
+			do()
+		}
+	})
+}
+
+// reset tells the page that the connection is refused or has ended.
+func (c *connection) reset() { c.toPage(func() { c.page.closed(c) }) }
+
+// leave closes the page's side. c may be nil.
+func (c *connection) leave() {
+	if c == nil || c.left {
+		return
+	}
+	c.left = true
+	if c.process != nil {
+		c.toServer(func() { c.process.hangUp(c) })
+	}
+}
+
+func (p *process) hangUp(c *connection) {
+	c.closed = true
+	if p.byID[c.id] != nil {
+		delete(p.byID, c.id)
+		p.work(&c.reader, readCost, func() { p.postFromClient(replica.Hangup{Conn: c.id}) })
+	}
+}
+
+// listen takes a connection that a page begins now. TCP needs three ways for that.
+func (p *process) listen(c *connection) {
+	p.connections = append(p.connections, c)
+	p.after(c.up.delay(p.now(), 3*c.page.latency), func() {
+		p.backlog = append(p.backlog, c)
+		if len(p.backlog) == 1 {
+			p.accept(p.now())
+		}
+	})
+}
+
+// accept asks core how long the first connection is to wait, which has been the first since then.
+func (p *process) accept(since time.Duration) {
+	p.work(&p.acceptor, 0, func() {
+		pressure := replica.Pressure{
+			Sessions: len(p.byID), Runnable: len(p.cpu.runnable), Processors: p.plan.Load.Processors, Queued: len(p.fromClients),
+		}
+		pause := replica.AcceptPause(pressure, p.now()-since)
+		if pause > 0 && p.phase != founding && !p.backlog[0].closed {
+			p.after(pause, func() { p.accept(since) })
+			return
+		}
+		p.shakeHands(p.backlog[0])
+		p.backlog = p.backlog[1:]
+		if len(p.backlog) > 0 {
+			p.accept(p.now())
+		}
+	})
+}
+
+func (p *process) shakeHands(c *connection) {
+	if c.closed { // the page has given up while it stood in the backlog
+		return
+	}
+	p.work(&c.reader, handshakeCost, func() {
+		p.after(2*c.page.latency, func() {
+			if !c.closed {
+				p.work(&c.reader, requestCost, func() { p.open(c) })
+			}
+		})
+	})
+}
+
+func (p *process) open(c *connection) {
+	if c.closed || p.machine.Draining() {
+		c.closed = true
+		c.reset()
+		return
+	}
+	p.byID[c.id] = c
+	if c.request != nil {
+		p.call(c.page.sign(c, replica.Call{Query: replica.Whoami{}}))
+	} else {
+		c.toPage(func() { c.page.opened(c) })
+	}
+}
+
+// frameFor returns the next frame of a connection, which gathers until the writer comes to it.
+func (p *process) frameFor(c *connection) *frame {
+	if c == nil || c.closed {
+		return &frame{}
+	}
+	if c.outbox == nil {
+		c.outbox = &frame{}
+		p.work(&p.writer, writeCost, func() { p.write(c) })
+	}
+	return c.outbox
+}
+
+func (p *process) write(c *connection) {
+	f := c.outbox
+	c.outbox, c.quiet = nil, 0
+	c.toPage(func() { c.page.receive(c, f) })
+	if f.last {
+		p.hangUp(c)
+		c.reset()
+	}
+}
+
+// searchingPages is as in realnet/web: a server with more gives no reason when it closes their feeds.
+const searchingPages = 32
+
+func (p *process) handOutToClients(out *replica.Output) {
+	for _, a := range out.Attached {
+		if c := p.byID[a.Conn]; c != nil {
+			c.hasFeed, p.frameFor(c).attached = true, &a
+		}
+	}
+	for i := range out.Pushes {
+		push := &out.Pushes[i]
+		if f := p.frameFor(p.byID[push.Conn]); push.IsEvent() {
+			f.events = append(f.events, push.Event)
+		}
+	}
+	for i := range out.Replies {
+		p.reply(&out.Replies[i])
+	}
+	for _, closing := range out.Closings {
+		switch c := p.byID[closing.Conn]; {
+		case c == nil:
+		case closing.Moved:
+			p.sendBeat(c, &beat{})
+			p.frameFor(c).last = true
+		case closing.Why == replica.Resume && len(p.byID) > searchingPages:
+			p.frameFor(c).last = true
+		default:
+			p.frameFor(c).ended = true
+		}
+	}
+}
+
+func (p *process) reply(r *replica.Reply) {
+	if taken := (replica.Taken{Conn: r.Conn, ID: r.ID}); r.Long {
+		p.work(&p.writer, 0, func() { p.post(taken) })
+	}
+	c, short := p.byID[r.Conn], reply{r.ID, r.Class, r.Code, r.Pos}
+	switch {
+	case r.Conn == ownConn:
+		p.answerProbes(r.Class == session.Applied)
+	case r.Conn == founderConn:
+		p.founded = append(p.founded, *r)
+	case int(r.Conn) <= len(p.servers):
+		p.tell(raft.ID(r.Conn), func(to *process) { to.forwardAnswered(short) })
+	case c != nil && c.command.ID == r.ID && r.Code == string(replica.NotLeader) && r.Leader != 0:
+		p.forward(c, r.Leader)
+	default:
+		p.answer(c, short)
+	}
+}
+
+func (p *process) answer(c *connection, r reply) {
+	f := p.frameFor(c)
+	f.replies = append(f.replies, r)
+}
+
+func (p *process) forward(c *connection, leader raft.ID) {
+	call := c.command
+	call.Conn = replica.Conn(p.id)
+	p.forwards = append(p.forwards, forward{c, call.ID, leader})
+	p.tell(leader, func(to *process) { to.call(call) })
+	p.giveUpForwards(func(id raft.ID) bool { return p.servers[id-1].process == nil })
+}
+
+func (p *process) forwardAnswered(r reply) {
+	if i := slices.IndexFunc(p.forwards, func(f forward) bool { return f.call == r.id }); i >= 0 {
+		p.answer(p.forwards[i].conn, r)
+		p.forwards = slices.Delete(p.forwards, i, i+1)
+	}
+}
+
+func (p *process) giveUpForwards(gone func(leader raft.ID) bool) {
+	for _, f := range slices.Clone(p.forwards) {
+		if gone(f.leader) {
+			p.forwardAnswered(reply{id: f.call, class: session.Unknown, code: string(replica.Unavailable)})
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package load
+
+import (
+	"time"
+
+	"parley/sim/plan"
+)
+
+// Generate fills an empty plan from its seed: a team, servers that can carry it, and one of the scenes.
+func Generate(p plan.Plan) plan.Plan {
+	r := plan.Dice(p.Seed).Roll(forPlans, 0)
+	p.Voters, p.Knobs, p.Network = oneOf(r, 3, 3, 3, 3, 5), plan.PlainKnobs(), plan.PlainNetwork()
+	p.Knobs.SaveMax = plan.Span(oneOf(r, time.Millisecond, 5*time.Millisecond))
+	pages := oneOf(r, 200, 500, 500, 1000, 1000, 2000, 2000, 5000)
+	p.Load = &plan.Load{
+		Pages: pages, Messages: pages / oneOf(r, 50, 200, 200), BusyRoom: oneOf(r, 0, 0, 0, 30),
+		OlderPages: oneOf(r, 0, 0, 0, 50), Processors: oneOf(r, 1, 1, 2),
+	}
+	for range p.Voters {
+		p.Load.Speeds = append(p.Load.Speeds, oneOf(r, 50, 70, 100, 100))
+	}
+	drawFaults(&p, r, scene(p.Seed%uint64(scenes)))
+	for utilization(&p) > mostUtilization {
+		for i := range p.Load.Speeds {
+			p.Load.Speeds[i] += 5
+		}
+	}
+	return p
+}
+
+func oneOf[T any](r *plan.Roll, values ...T) T { return values[r.UpTo(len(values))] }
+
+// scene says what goes wrong. Seeds take them in turn, so that a few seeds have them all.
+type scene int
+
+const (
+	kill scene = iota
+	plannedStop
+	freeze
+	stallWhileDown
+	cutOff
+	cutOffWhileDown // the leader believes that the others need it
+	restartThenKill // the second server has half of all pages
+	scenes
+)
+
+func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
+	const forGood = 10 * time.Minute
+	at := plan.LoadBegins + r.Between(500*time.Millisecond, 3500*time.Millisecond) // at any moment between two batches of rows
+	add := func(kind plan.FaultKind, on plan.Target, lasts time.Duration) {
+		id := uint64(len(p.Faults) + 1)
+		p.Faults = append(p.Faults, plan.Fault{ID: id, At: plan.Span(at), For: plan.Span(lasts), Kind: kind, On: on})
+		p.Chaos = plan.Span(at + 4*time.Second)
+		at += r.Between(2*time.Second, 3*time.Second) + times(p.Load.Pages/p.Voters, spreadPerPage)
+	}
+	anyone := func() plan.Target { return oneOf(r, plan.TheLeader, plan.TheLeader, plan.TheNext) }
+	switch s {
+	case kill:
+		add(plan.Crash, anyone(), oneOf(r, forGood, forGood, time.Second))
+	case plannedStop:
+		add(plan.Resign, anyone(), oneOf(r, forGood, time.Second))
+	case freeze:
+		p.Load.OlderPages = 0 // half a minute in which nothing happens
+		add(plan.Pause, anyone(), oneOf(r, forGood, forGood, forGood, r.Between(300*time.Millisecond, 3*time.Second)))
+	case stallWhileDown:
+		for range p.Voters / 2 {
+			add(plan.Crash, anyone(), forGood)
+		}
+		add(plan.Pause, oneOf(r, plan.TheNext, plan.TheNext, plan.TheLeader), r.Between(shortStall/2, shortStall))
+	case cutOff:
+		add(plan.Isolate, plan.TheLeader, forGood)
+	case cutOffWhileDown:
+		add(plan.Crash, plan.TheNext, 0)
+		p.Faults[0].For = plan.Span(at+100*time.Millisecond) - p.Faults[0].At // it returns to a majority without the leader
+		add(plan.Isolate, plan.TheLeader, forGood)
+	case restartThenKill:
+		add(plan.Resign, anyone(), 500*time.Millisecond)
+		at += min(times(p.Load.Pages/p.Voters, spreadPerPage), stopWithin/2) // a drain is slower than a return
+		add(plan.Crash, plan.TheLeader, forGood)
+	}
+}

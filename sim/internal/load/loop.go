@@ -1,0 +1,190 @@
+package load
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/tape"
+)
+
+// loop is the goroutine that steps the replica, as in realnet/loop.go. A round takes the inputs that have gathered,
+// and its outputs leave when all of it is paid for.
+type loop struct {
+	stepper     goroutine
+	inRound     bool
+	inbox       []replica.Input // of peers and the disk, which go first
+	fromClients []replica.Input
+	commands    []replica.Call // wait for their group
+	nextGroup   time.Duration
+	graceUntil  time.Duration // 0: a deadline that has passed counts
+	timer       alarm
+	out         replica.Output
+	applied     raft.Index
+	feeds       int
+}
+
+// As in realnet's loop.go and gathered.go:
+const (
+	roundLimit        = 1024
+	stalledAfter      = 20 * time.Millisecond
+	grace             = 10 * time.Millisecond
+	spacingPerSession = 15 * time.Microsecond
+	mostSpacing       = 25 * time.Millisecond
+	groupAge          = 5 * time.Millisecond
+)
+
+// entry is what the simulator knows of a log entry.
+type entry struct {
+	at     time.Duration // when its leader wrote it
+	events int           // that applying it adds to feeds
+}
+
+func (p *process) post(in replica.Input) {
+	p.inbox = append(p.inbox, in)
+	p.beginRound()
+}
+
+func (p *process) postFromClient(in replica.Input) {
+	p.fromClients = append(p.fromClients, in)
+	p.beginRound()
+}
+
+func (p *process) call(c replica.Call) { p.postFromClient(replica.Calls{List: []replica.Call{c}}) }
+
+func (p *process) beginRound() {
+	if !p.inRound {
+		p.inRound = true
+		p.work(&p.stepper, 0, p.round)
+	}
+}
+
+func (p *process) round() {
+	taken := min(len(p.fromClients), roundLimit)
+	inputs := append(p.inbox, p.fromClients[:taken]...)
+	p.inbox, p.fromClients = nil, p.fromClients[taken:]
+	for _, in := range inputs {
+		if calls, ok := in.(replica.Calls); ok && calls.List[0].Command != nil {
+			p.commands = append(p.commands, calls.List...)
+		} else {
+			p.step(in)
+		}
+	}
+	p.proposeGroup()
+	p.tick()
+	cost := roundCost + times(len(inputs), inputCost) + times(len(p.out.Pushes), pushCost)
+	p.work(&p.stepper, cost+times(p.newEvents(), eventCost), p.endRound)
+}
+
+func (p *process) step(in replica.Input) {
+	sent := len(p.out.Sends)
+	p.machine.Step(p.now(), in, &p.out)
+	p.checker.stepped(p, in, p.out.Sends[sent:])
+	if role := p.machine.Role(); role != p.role {
+		p.checker.roleChanged(p, role)
+		p.role = role
+		p.outline()
+		p.host.Tape.Tell(tape.Fact{
+			Kind: tape.FactRole, On: tape.Node(p.id), To: tape.Node(role.Leader), N: uint64(role.Term), M: uint64(role.Kind),
+		})
+		p.giveUpForwards(func(leader raft.ID) bool { return role.Leader != 0 && role.Leader != leader })
+	}
+}
+
+func (p *process) proposeGroup() {
+	if len(p.commands) == 0 || p.now() < p.nextGroup {
+		return
+	}
+	p.step(replica.Calls{List: p.commands})
+	if p.role.Kind == raft.Leader && p.phase != founding {
+		p.nextGroup = p.now() + groupAge
+		if len(p.commands) > 1 {
+			p.nextGroup = p.now() + min(times(len(p.byID), spacingPerSession), mostSpacing)
+		}
+	}
+	p.commands = nil
+}
+
+// tick lets a process that has stalled first hear what came meanwhile, before it judges others by their silence.
+func (p *process) tick() {
+	switch now, due := p.now(), p.machine.Deadline(); {
+	case now < due:
+		p.graceUntil = 0
+	case p.graceUntil == 0 && now > due+stalledAfter:
+		p.graceUntil = now + grace
+	case now >= p.graceUntil:
+		p.graceUntil = 0
+		p.step(replica.Tick{})
+	}
+}
+
+// newEvents counts the events of the entries that this round has applied.
+func (p *process) newEvents() (n int) {
+	status := p.machine.Status()
+	for ; p.applied < status.Applied && int(p.applied) < len(p.log); p.applied++ {
+		n += p.log[p.applied].events
+	}
+	p.feeds = status.Feeds
+	p.host.Stats.Committed = max(p.host.Stats.Committed, uint64(status.Applied))
+	return n
+}
+
+func (p *process) noteEntries(entries []raft.Entry) {
+	for _, e := range entries {
+		for len(p.log) < int(e.Index) {
+			p.log = append(p.log, entry{at: p.now()})
+		}
+		p.log[e.Index-1] = entry{at: p.now()}
+		if e.Kind != raft.Command {
+			continue
+		}
+		request, err := replica.DecodeRequest(e.Data)
+		p.must(err)
+		if send, ok := request.Command.(chat.Send); ok {
+			p.log[e.Index-1].events = len(p.roomNamed(send.To).members)
+		}
+	}
+}
+
+func (p *process) endRound() {
+	out := &p.out
+	if out.Fatal != "" {
+		p.host.Fail("halt", "n%d stops itself, with nothing wrong: %s", p.id, out.Fatal)
+		return
+	}
+	for _, m := range out.Sends {
+		p.tell(m.To, func(to *process) { to.post(replica.Peer{Message: &m}) })
+	}
+	if out.Save != nil {
+		p.save(out.Save)
+	}
+	for _, f := range out.Fetches {
+		p.fetch(f)
+	}
+	p.handOutToClients(out)
+	p.announceLosses()
+	if out.Idle {
+		p.work(&p.writer, 0, p.stopped) // behind the frames that it still has to write
+	}
+	out.Reset()
+	p.inRound = false
+	p.awaitWork()
+}
+
+func (p *process) awaitWork() {
+	due := max(p.machine.Deadline(), p.graceUntil)
+	if len(p.commands) > 0 {
+		due = min(due, p.nextGroup)
+	}
+	switch {
+	case len(p.inbox)+len(p.fromClients) > 0 || due <= p.now():
+		p.beginRound()
+	case p.timer.set(p.now(), due):
+		p.after(due-p.now(), func() {
+			if p.timer.rings(due) {
+				p.beginRound()
+			}
+		})
+	}
+}

@@ -1,0 +1,175 @@
+package load
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/pagerules"
+	"parley/sim/plan"
+)
+
+// page is one person's open page. Its rules decide where it connects; this file gives them sockets and timers.
+type page struct {
+	*Cluster
+	number  int
+	visible bool
+	older   bool          // it is of version 0.4, which asks for no beats
+	latency time.Duration // one way
+	random  *plan.Roll
+	device  session.DeviceID
+	token   session.Token
+	uid     chat.UID
+	rooms   [len(roomKinds)]*room
+
+	rules    *pagerules.Page
+	timer    alarm
+	socket   *connection
+	inquiry  *connection // asks another server about that of socket
+	requests []*connection
+	feedAt   *server // nil: the page knows that it has no feed
+	absence  absence
+
+	chatting
+}
+
+// One page in phoneEvery has a slow line.
+const (
+	phoneEvery   = 49
+	phoneLatency = 100 * time.Millisecond
+)
+
+func newPage(c *Cluster, number int) *page {
+	r := c.roll(forPages, number)
+	p := &page{
+		Cluster: c, number: number, random: r, visible: number%visibleEvery == 0,
+		older: r.UpTo(100) < c.plan.Load.OlderPages, latency: r.Between(time.Millisecond, 10*time.Millisecond),
+	}
+	if number%phoneEvery == phoneEvery-1 {
+		p.latency = phoneLatency
+	}
+	binary.BigEndian.PutUint64(p.device[:], r.Next())
+	binary.BigEndian.PutUint64(p.token[:], r.Next())
+	servers := len(c.servers)
+	p.rules = pagerules.New(pagerules.Config{
+		Servers: servers, Home: (number + number/(visibleEvery*servers)) % servers, Visible: p.visible, Old: p.older,
+		Seed: r.Next(),
+	})
+	p.dseq = 2 // the signup has 1
+	return p
+}
+
+func (p *page) after(d time.Duration, do func()) { p.host.After(d, "page", uint64(p.number), do) }
+
+func (p *page) step(in pagerules.Input) {
+	var out pagerules.Output
+	p.rules.Step(p.now(), in, &out)
+	p.closeConnections(&out)
+	p.useConnections(&out)
+	if due := max(p.rules.Deadline(), p.now()); p.timer.set(p.now(), due) {
+		p.after(due-p.now(), func() {
+			if p.timer.rings(due) {
+				p.step(pagerules.Tick{})
+			}
+		})
+	}
+}
+
+func (p *page) closeConnections(out *pagerules.Output) {
+	if out.EndSearch {
+		for _, c := range p.requests {
+			c.leave()
+		}
+		p.requests = nil
+	}
+	if out.Close {
+		if p.feedAt != nil {
+			p.checker.leaving(p)
+		}
+		p.socket.leave()
+		p.socket, p.feedAt, p.calls = nil, nil, nil
+	}
+	if out.EndInquiry {
+		p.inquiry.leave()
+		p.inquiry = nil
+	}
+}
+
+func (p *page) useConnections(out *pagerules.Output) {
+	if out.Dial {
+		p.socket = p.dial(p.rules.Server(), nil)
+	}
+	if out.Inquire {
+		p.inquiry = p.dial(p.rules.Standby(), nil)
+	}
+	if out.Adopt {
+		p.socket, p.inquiry = p.inquiry, nil
+		p.identify()
+	}
+	if out.Beats != 0 && p.socket != nil {
+		p.askForBeats(p.socket, out.Beats)
+	}
+	if out.Probe {
+		c := p.socket
+		c.send(func(to *process) { to.probe(func(current bool) { to.frameFor(c).probe = verdict(current) }) })
+	}
+	for _, request := range out.Ask {
+		p.requests = append(p.requests, p.dial(request.Server, &request))
+	}
+}
+
+func (p *page) dial(place int, request *pagerules.Request) *connection {
+	c := &connection{id: replica.Conn(p.newID()), page: p, process: p.servers[place].process, request: request}
+	p.absence.connections++
+	if c.process == nil {
+		p.after(p.latency, c.reset)
+	} else {
+		c.process.listen(c)
+	}
+	return c
+}
+
+func (p *page) opened(c *connection) {
+	if c == p.inquiry {
+		p.askForBeats(c, pagerules.VisibleBeat)
+		return
+	}
+	p.step(pagerules.Opened{})
+	p.identify()
+}
+
+func (p *page) askForBeats(c *connection, every time.Duration) {
+	c.send(func(to *process) { to.startBeats(c, every) })
+}
+
+func (p *page) closed(c *connection) {
+	c.leave()
+	switch {
+	case c.request != nil:
+		p.step(pagerules.Answered{Request: *c.request})
+	case c == p.socket:
+		p.step(pagerules.Closed{})
+	}
+}
+
+func (p *page) receive(c *connection, f *frame) {
+	switch {
+	case c.request != nil:
+		c.leave()
+		p.step(pagerules.Answered{Request: *c.request, Verdict: verdict(f.replies[0].code == "")})
+	case c == p.inquiry:
+		if slices.Contains(f.beat.lost, p.servers[p.rules.Server()].id) {
+			p.step(pagerules.Lost{})
+		}
+	default:
+		refused := slices.ContainsFunc(f.replies, func(r reply) bool { return r.id == p.whoami && r.code != "" })
+		if f.beat != nil {
+			p.step(f.beat.Beat)
+		}
+		p.read(f)
+		p.step(pagerules.Frame{Attached: f.attached != nil, Ended: f.ended || refused, Probe: f.probe})
+	}
+}

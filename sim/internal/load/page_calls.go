@@ -1,0 +1,203 @@
+package load
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/internal/pagerules"
+)
+
+// chatting is what a page does on its socket. Its intervals are those of the real page.
+type chatting struct {
+	calls    []openCall // oldest first
+	whoami   uint64     // the call whose answer lets it attach
+	commands []chat.Command
+	dseq     uint64 // of the first of them, which alone is sent
+	n, acked uint64 // the last event, and the last one that was acknowledged
+	seen     [len(roomKinds)]uint64
+	marking  bool
+}
+
+type openCall struct {
+	id    uint64
+	since time.Duration
+	query replica.Query // nil: it has the first command
+}
+
+const (
+	ackAfter    = 7 * time.Second // or up to twice that
+	ackEvents   = 32
+	markAfter   = 400 * time.Millisecond
+	repeatAfter = 250 * time.Millisecond
+
+	recountWithin = 10 * time.Second // after a return
+)
+
+func (p *page) sign(c *connection, call replica.Call) replica.Call {
+	call.Conn, call.ID, call.Device, call.Token = c.id, p.newID(), p.device, p.token
+	return call
+}
+
+func (p *page) call(call replica.Call) (id uint64) {
+	c := p.socket
+	call = p.sign(c, call)
+	c.send(func(to *process) {
+		if call.Command != nil {
+			c.command = call
+		}
+		to.call(call)
+	})
+	p.calls = append(p.calls, openCall{call.ID, p.now(), call.Query})
+	p.noteBusy()
+	return call.ID
+}
+
+func (p *page) noteBusy() {
+	since := pagerules.Never
+	if len(p.calls) > 0 {
+		since = p.calls[0].since
+	}
+	p.step(pagerules.Busy{Since: since})
+}
+
+func (p *page) tell(in replica.Input) { p.socket.send(func(to *process) { to.postFromClient(in) }) }
+
+func (p *page) identify() { p.whoami = p.call(replica.Call{Query: replica.Whoami{}}) }
+
+func (p *page) ask(q replica.Query) {
+	if p.feedAt != nil && p.phase == working {
+		p.call(replica.Call{Query: q})
+	}
+}
+
+func (p *page) read(f *frame) {
+	if f.attached != nil {
+		p.attached(f.attached)
+	}
+	settled := p.n == p.acked
+	for _, e := range f.events {
+		p.show(e)
+	}
+	if p.n-p.acked > ackEvents {
+		p.acknowledge()
+	} else if settled && p.n > p.acked {
+		p.after(p.random.Between(ackAfter, 2*ackAfter), p.acknowledge)
+	}
+	for _, r := range f.replies {
+		p.answered(r)
+	}
+}
+
+func (p *page) attached(a *replica.Attached) {
+	p.host.Stats.Attached++
+	p.feedAt, p.n, p.acked = p.socket.process.server, a.After, a.After
+	p.checker.returned(p)
+	p.ask(replica.ListConversations{Groups: true})
+	p.ask(replica.ListErased{})
+	p.ask(replica.ShowNotify{})
+	p.sendCommand()
+	if p.phase != founding {
+		yield := p.random.Between(p.rules.Yield()/2, 3*p.rules.Yield()/2)
+		p.after(yield, func() { p.scroll(p.openKind()) })
+		p.after(yield+p.random.Between(0, recountWithin), p.fetchUnread)
+	}
+}
+
+func (p *page) fetchUnread() {
+	for kind, seen := range p.seen {
+		if seen > 0 && (!p.visible || kind != p.openKind()) {
+			p.scroll(kind)
+		}
+	}
+}
+
+// openKind is that of the room which the page shows.
+func (p *page) openKind() int { return p.number / visibleEvery % len(roomKinds) }
+
+func (p *page) show(e chat.Event) {
+	p.host.Stats.Pushed++
+	kind := slices.IndexFunc(p.rooms[:], func(r *room) bool { return r.id == e.Conversation })
+	if e.N != p.n+1 || kind < 0 || e.From > p.seen[kind]+1 {
+		p.host.Fail("feed", "page %d has event %d and the messages %v, and gets event %d with message %d of conversation %d",
+			p.number, p.n, p.seen, e.N, e.From, e.Conversation)
+		return
+	}
+	isNew := e.To > p.seen[kind]
+	p.n, p.seen[kind] = e.N, max(p.seen[kind], e.To)
+	if isNew && p.visible && kind == p.openKind() && !p.marking {
+		p.marking = true
+		p.after(markAfter, func() {
+			p.marking = false
+			p.submit(chat.MarkRead{In: chat.Where{ID: e.Conversation}, Seq: p.seen[kind]})
+		})
+	}
+}
+
+func (p *page) acknowledge() {
+	if p.feedAt != nil && p.n > p.acked {
+		p.acked = p.n
+		p.tell(replica.Ack{Conn: p.socket.id, Sub: 1, N: p.n})
+	}
+}
+
+func (p *page) answered(r reply) {
+	i := slices.IndexFunc(p.calls, func(c openCall) bool { return c.id == r.id })
+	if i < 0 {
+		return
+	}
+	query := p.calls[i].query
+	p.calls = slices.Delete(p.calls, i, i+1)
+	p.noteBusy()
+	switch {
+	case r.class == session.Rejected:
+		p.fail("a call of page %d is rejected with %s", p.number, r.code)
+	case r.id == p.whoami:
+		if r.code == "" {
+			p.tell(replica.Attach{
+				Conn: p.socket.id, Sub: 1, Device: p.device, Token: p.token, Pos: r.pos,
+				FromCursor: true, Rooms: true, Reads: true, Live: true, Level: chat.NewestLevel,
+			})
+		}
+	case query == nil && r.code == "":
+		p.commandDone()
+	case query == nil:
+		p.after(repeatAfter, p.sendCommand)
+	case r.code != "":
+		p.after(repeatAfter, func() { p.ask(query) })
+	}
+}
+
+func (p *page) write(kind int) {
+	p.submit(chat.Send{To: p.rooms[kind].name, ToUID: chat.UID(p.rooms[kind].id), Body: "hello"})
+}
+
+func (p *page) scroll(kind int) {
+	p.ask(replica.History{Conversation: p.rooms[kind].id, Latest: true, Limit: 50, WithoutReplies: true})
+}
+
+func (p *page) submit(cmd chat.Command) {
+	if p.phase == working {
+		p.commands = append(p.commands, cmd)
+		p.sendCommand()
+	}
+}
+
+func (p *page) sendCommand() {
+	isOpen := slices.ContainsFunc(p.calls, func(c openCall) bool { return c.query == nil })
+	if len(p.commands) > 0 && p.feedAt != nil && !isOpen {
+		p.host.Stats.Attempts++
+		p.call(replica.Call{DSeq: p.dseq, Through: p.dseq - 1, Command: p.commands[0]})
+	}
+}
+
+func (p *page) commandDone() {
+	p.host.Stats.Acknowledged++
+	if send, ok := p.commands[0].(chat.Send); ok {
+		p.roomNamed(send.To).sent++
+	}
+	p.commands, p.dseq = p.commands[1:], p.dseq+1
+	p.sendCommand()
+}

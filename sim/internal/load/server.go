@@ -1,0 +1,224 @@
+package load
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// server is a machine with its disk.
+type server struct {
+	*Cluster
+	id      raft.ID
+	disk    *disk.Disk
+	random  *plan.Roll
+	process *process // nil: it is down
+	fault   *outage  // nil: it is healthy
+	links   [plan.MaxVoters + 1]stream
+}
+
+// process is one incarnation of a server.
+type process struct {
+	*server
+	machine *replica.Machine
+	role    raft.Role
+	began   time.Duration
+	cpu     scheduler
+	frozen  bool
+	overdue []func() // what came due while it was frozen
+
+	keeper, reader     goroutine // of the store
+	senders, receivers [plan.MaxVoters + 1]goroutine
+
+	loop
+	gateway
+	beats
+}
+
+func newServer(c *Cluster, id raft.ID) *server {
+	settings := chat.DefaultSettings()
+	settings.OpenAuth, settings.SendPerSec = true, 0
+	store := disk.New(raft.Chain{}, replica.Genesis(settings))
+	return &server{Cluster: c, id: id, disk: store, random: c.roll(forServers, int(id))}
+}
+
+// config is production's, but that the log is never compacted and the store never scrubbed.
+func (s *server) config() replica.Config {
+	return replica.Config{
+		Raft: raft.Config{
+			ID: s.id, Voters: s.plan.VoterIDs(), Seed: s.random.Next(),
+			Prefer: true, EagerReads: true, GiveWay: true, SlowSave: time.Second,
+		},
+		Epoch: 1, Level: chat.NewestLevel, KeepLog: 1 << 30, ScrubEvery: time.Hour, Share: 10,
+		CutWithRows: true, BusyDelay: 2 * time.Second, BroadcastBytes: 4 << 20, TakeBursts: true,
+		TrackLost: true, ShortDelay: 100 * time.Millisecond, CountQueued: true,
+	}
+}
+
+func (s *server) start() {
+	s.must(s.disk.Reopen())
+	recovered, err := s.disk.Recover()
+	s.must(err)
+	p := &process{server: s, began: s.now()}
+	p.machine, err = replica.New(s.config(), recovered, s.now())
+	s.must(err)
+	p.cpu = scheduler{after: p.after, idle: s.plan.Load.Processors}
+	p.applied, p.byID = recovered.Raft.Applied, map[replica.Conn]*connection{}
+	s.process = p
+	p.outline()
+	s.host.Tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.id), N: s.disk.Boot, M: uint64(s.disk.Last())})
+	for _, id := range s.plan.VoterIDs() {
+		p.post(replica.Knows{Member: id, Level: chat.NewestLevel})
+	}
+	p.after(s.random.Between(0, beatTick), p.tickBeats)
+}
+
+// must is for errors that only a bug can cause, because these disks never fail. The world reports the panic.
+func (s *server) must(err error) {
+	if err != nil {
+		panic(fmt.Sprintf("n%d: %v", s.id, err))
+	}
+}
+
+// exit ends the process, and the kernel closes its connections.
+func (p *process) exit() {
+	p.server.process = nil
+	p.outline()
+	p.host.Tape.Tell(tape.Fact{Kind: tape.FactDied, On: tape.Node(p.id)})
+	for _, conn := range p.connections {
+		conn.reset()
+	}
+	for _, peer := range p.servers {
+		p.transmit(peer, func(to *process) { to.peerDown(p.id) })
+	}
+}
+
+// after does something later, unless the process has ended. If it is frozen then, that waits until it wakes.
+func (p *process) after(d time.Duration, do func()) {
+	p.host.After(d, "server", uint64(p.id), func() {
+		switch {
+		case p.server.process != p:
+		case p.frozen:
+			p.overdue = append(p.overdue, do)
+		default:
+			do()
+		}
+	})
+}
+
+func (p *process) wake() {
+	p.frozen = false
+	p.outline()
+	p.host.Tape.Tell(tape.Fact{Kind: tape.FactWoke, On: tape.Node(p.id)})
+	for _, do := range p.overdue {
+		do()
+	}
+	p.overdue = nil
+}
+
+// work gives a goroutine a job, which costs so much on the machine that was measured.
+func (p *process) work(g *goroutine, cost time.Duration, done func()) {
+	if p.phase == founding {
+		cost = 0
+	}
+	p.cpu.add(g, p.scaled(cost), done)
+}
+
+func (s *server) scaled(cost time.Duration) time.Duration {
+	return cost * 100 / time.Duration(s.plan.Load.Speed(s.id))
+}
+
+// between draws how long a packet or a sync takes.
+func (s *server) between(least, most plan.Span) time.Duration {
+	if s.phase == founding {
+		return time.Microsecond
+	}
+	return s.random.Between(time.Duration(least), time.Duration(most))
+}
+
+// tell sends something to a peer. Both sides pay for that.
+func (p *process) tell(peer raft.ID, arrived func(to *process)) {
+	if to := p.servers[peer-1]; to.process != nil {
+		p.work(&p.senders[peer], peerCost, func() { p.transmit(to, arrived) })
+	}
+}
+
+func (s *server) transmit(peer *server, arrived func(to *process)) {
+	s.host.Stats.Packets++
+	to, network := peer.process, &s.plan.Network
+	if to == nil || s.suffers(plan.Isolate) || peer.suffers(plan.Isolate) {
+		s.host.Stats.Lost++
+		return
+	}
+	latency := s.between(network.DelayMin, network.DelayMax)
+	to.after(s.links[peer.id].delay(s.now(), latency), func() {
+		to.work(&to.receivers[s.id], peerCost, func() { arrived(to) })
+	})
+}
+
+func (p *process) peerDown(peer raft.ID) {
+	p.post(replica.PeerDown{Peer: peer})
+	p.giveUpForwards(func(leader raft.ID) bool { return leader == peer })
+}
+
+// save occupies a processor, and then waits for the disk's sync.
+func (p *process) save(s *replica.Save) {
+	p.host.Stats.Saves++
+	if p.role.Kind == raft.Leader {
+		p.noteEntries(s.Append)
+	}
+	p.checker.saving(p, s)
+	sync := p.between(p.plan.Knobs.SaveMin, p.plan.Knobs.SaveMax)
+	p.work(&p.keeper, saveCost+times(len(s.Effects), rowCost), func() {
+		p.after(sync, func() {
+			saved, err := p.disk.Save(*s)
+			p.must(err)
+			p.post(replica.Stored{Saved: saved})
+		})
+	})
+}
+
+func (p *process) fetch(f replica.Fetch) {
+	p.work(&p.reader, fetchCost, func() {
+		rows, err := p.disk.Rows(f.Ranges)
+		p.must(err)
+		p.post(replica.Fetched{ID: f.ID, Rows: rows})
+	})
+}
+
+// outline notes a new state for the picture of the run.
+func (p *process) outline() {
+	t, state := p.host.Tape, tape.Candidate
+	switch {
+	case t == nil:
+		return
+	case p.server.process != p:
+		state = tape.Down
+	case p.frozen:
+		state = tape.Paused
+	case p.role.Kind == raft.Leader:
+		state = tape.Leader
+	case p.role.Kind == raft.Follower:
+		state = tape.Follower
+	}
+	o := tape.OutlineOf(t)
+	o.States = append(o.States, tape.StateChange{Step: t.Here(), On: tape.Node(p.id), State: state, Term: uint64(p.role.Term)})
+}
+
+func (s *server) String() string {
+	p := s.process
+	if p == nil {
+		return fmt.Sprintf("n%d is down", s.id)
+	}
+	available := times(s.plan.Load.Processors, max(1, s.now()-max(p.began, plan.LoadBegins)))
+	return fmt.Sprintf("n%d is a %v in term %d with %d feeds, and has been %d %% busy; "+
+		"%d connections wait to be accepted, %d goroutines for a processor, %d inputs for the replica",
+		s.id, p.role.Kind, p.role.Term, p.feeds, 100*p.cpu.busy/available,
+		len(p.backlog), len(p.cpu.runnable), len(p.inbox)+len(p.fromClients))
+}

@@ -1,0 +1,158 @@
+package load
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/internal/pagerules"
+	"parley/sim/plan"
+)
+
+// The team is much like that of parleybench people. Everybody is in one room of each kind.
+// Only visible pages do anything.
+var roomKinds = [...]struct{ members, percent int }{{20, 71}, {100, 22}, {1000, 7}}
+
+const (
+	visibleEvery = 5
+	founderConn  = replica.Conn(plan.MaxVoters + 1)
+)
+
+type room struct {
+	id      chat.ConversationID
+	name    string
+	members []*page
+	sent    uint64 // messages that were acknowledged
+}
+
+func (c *Cluster) roomNamed(name string) *room {
+	return c.rooms[slices.IndexFunc(c.rooms, func(r *room) bool { return r.name == name })]
+}
+
+// found starts the servers, signs everybody up and opens the pages. It says whether all are online in time.
+func (c *Cluster) found() bool {
+	for _, s := range c.servers {
+		s.start()
+	}
+	c.waitUntil(time.Second)
+	if c.leader() == nil || !c.signUp() || !c.makeRooms() {
+		return false
+	}
+	c.waitUntil(plan.LoadBegins / 2)
+	for _, p := range c.pages {
+		p.step(pagerules.Connect{})
+	}
+	c.waitUntil(plan.LoadBegins)
+	return !slices.ContainsFunc(c.pages, func(p *page) bool { return p.feedAt == nil })
+}
+
+func (c *Cluster) waitUntil(at time.Duration) {
+	reached := false
+	c.host.After(max(0, at-c.now()), "wait", 0, func() { reached = true })
+	c.host.RunUntil(at, func() bool { return reached })
+}
+
+func (c *Cluster) signUp() bool {
+	var calls []replica.Call
+	for _, p := range c.pages {
+		name := fmt.Sprint("p", p.number)
+		signup := chat.Signup{Name: name, Token: chat.Token(p.token)}
+		calls = append(calls, replica.Call{Device: p.device, Token: p.token, Origin: name, DSeq: 1, Command: signup})
+	}
+	results, ok := c.callLeader(calls, 256)
+	for i, r := range results {
+		c.pages[i].uid = r.UID
+	}
+	return ok
+}
+
+// makeRooms imports them, because a thousand people who join one by one would make half a million events.
+func (c *Cluster) makeRooms() bool {
+	var calls []replica.Call
+	for kind, k := range roomKinds {
+		for members := range slices.Chunk(c.pages, k.members) {
+			r := &room{name: fmt.Sprint("#r", len(c.rooms)), members: members}
+			c.rooms = append(c.rooms, r)
+			calls = append(calls, replica.Call{Query: replica.Operate{Command: chat.BeginImport{Source: r.name, Name: r.name}}})
+			for _, p := range members {
+				p.rooms[kind] = r
+			}
+		}
+	}
+	results, ok := c.callLeader(calls, 1) // an operator has one command open
+	if !ok {
+		return false
+	}
+	for i, r := range c.rooms {
+		r.id = results[i].Conversation
+		finish := chat.FinishImport{Conversation: r.id, Name: r.name}
+		for _, p := range r.members {
+			finish.Members = append(finish.Members, p.uid)
+		}
+		calls[i].Query = replica.Operate{Command: finish}
+	}
+	_, ok = c.callLeader(calls, 1)
+	return ok
+}
+
+// callLeader makes calls that must succeed, some at a time, and returns their results in order.
+func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.Result, ok bool) {
+	for some := range slices.Chunk(calls, atOnce) {
+		for _, call := range some {
+			call.Conn, call.ID = founderConn, c.newID()
+			c.leader().process.call(call)
+		}
+		if !c.host.RunUntil(time.Second, func() bool { return len(c.founded) == len(some) }) {
+			return nil, false
+		}
+		slices.SortFunc(c.founded, func(a, b replica.Reply) int { return cmp.Compare(a.ID, b.ID) })
+		for _, r := range c.founded {
+			if r.Code != "" {
+				c.fail("a call that founds the team is refused with %s", r.Code)
+				return nil, false
+			}
+			results = append(results, r.Result)
+		}
+		c.founded = nil
+	}
+	return results, true
+}
+
+func (c *Cluster) startHabits() {
+	load := c.plan.Load
+	c.repeat(c.roll(forHabits, 0), load.Messages, func(r *plan.Roll) { c.someVisible(r, load.Pages).write(someKind(r)) })
+	c.repeat(c.roll(forHabits, 1), load.Messages/2, func(r *plan.Roll) { c.someVisible(r, load.Pages).scroll(someKind(r)) })
+	c.repeat(c.roll(forHabits, 2), load.BusyRoom, func(r *plan.Roll) {
+		c.someVisible(r, min(load.Pages, roomKinds[busyKind].members)).write(busyKind)
+	})
+}
+
+// busyKind is that of the room of plan.Load.BusyRoom.
+const busyKind = 0
+
+// repeat does something at random times, however slowly the servers answer.
+func (c *Cluster) repeat(r *plan.Roll, perSecond int, do func(*plan.Roll)) {
+	if perSecond == 0 {
+		return
+	}
+	c.host.After(r.Between(0, 2*time.Second/time.Duration(perSecond)), "habit", 0, func() {
+		if c.phase == working {
+			do(r)
+			c.repeat(r, perSecond, do)
+		}
+	})
+}
+
+func (c *Cluster) someVisible(r *plan.Roll, among int) *page {
+	return c.pages[r.UpTo(among)/visibleEvery*visibleEvery]
+}
+
+func someKind(r *plan.Roll) (kind int) {
+	for n := r.UpTo(100); n >= roomKinds[kind].percent; kind++ {
+		n -= roomKinds[kind].percent
+	}
+	return kind
+}

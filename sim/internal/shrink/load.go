@@ -1,0 +1,23 @@
+package shrink
+
+import "parley/sim/plan"
+
+// lightenLoad makes a world in which work takes time smaller and plainer. Each change is repeated while it helps.
+func (s *shrinker) lightenLoad() {
+	for _, lighten := range []func(*plan.Load){
+		func(l *plan.Load) { l.Messages = 0 },
+		func(l *plan.Load) { l.BusyRoom = 0 },
+		func(l *plan.Load) { l.Pages /= 2 },
+		func(l *plan.Load) { l.Messages /= 2 },
+		func(l *plan.Load) { l.OlderPages = 0 },
+		func(l *plan.Load) { l.Speeds = nil },
+	} {
+		for was := (*plan.Load)(nil); was != s.plan().Load; {
+			was = s.plan().Load
+			s.reset(func(p *plan.Plan) {
+				p.Load = new(*was)
+				lighten(p.Load)
+			})
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package world
+
+import (
+	"strings"
+	"time"
+
+	lin "parley/linearizability"
+	"parley/sim/internal/load"
+	"parley/sim/internal/result"
+	"parley/sim/plan"
+)
+
+// newLoad makes the cluster of a plan in which work takes time. Such a world has no servers or clients of its own.
+func (w *World) newLoad() *load.Cluster {
+	return load.New(&w.Plan, load.Host{
+		Now: func() time.Duration { return w.now }, After: w.After, RunUntil: w.runUntil,
+		Fail: w.failUnderLoad, Looked: w.Checks.Looked, Tape: w.tape.Tape, Stats: &w.stats,
+		Struck: func(f plan.Fault) {
+			w.pinned = append(w.pinned, f)
+			w.stats.Faults[f.Kind]++
+			w.tape.fault(f)
+		},
+	})
+}
+
+// loadResult has an empty history: the pages' calls are too many for the judge.
+func (w *World) loadResult() result.Result {
+	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
+	r.Pinned.Faults, r.Stats.Elections, r.History = w.pinned, w.stats.Elections, &lin.History{Meta: w.meta()}
+	r.Story = append(w.underLoad.Story(), w.underLoad.State()...)
+	if f := r.Failure; f != nil && f.Checker == stopped {
+		r.Failure, r.Stopped = nil, strings.Join(w.underLoad.State(), "\n")+"\n"
+	}
+	return r
+}
+
+func (w *World) failUnderLoad(checker, format string, args ...any) {
+	if w.failure != nil {
+		return
+	}
+	w.fail(checker, format, args...)
+	if f := w.failure; f != nil {
+		f.Past, f.State = w.underLoad.Story(), w.underLoad.State()
+	}
+}

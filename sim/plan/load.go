@@ -1,0 +1,61 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// Load describes a world in which work takes time. It has pages instead of clients, and its servers have production's
+// settings. Of the rest of the plan, only Voters, Chaos, Faults, and the times of saves and packets count.
+type Load struct {
+	Pages      int   `json:"pages"`
+	OlderPages int   `json:"older_pages,omitempty"` // percent of them that are of version 0.4
+	Messages   int   `json:"messages"`              // a second. Each reaches about 100 pages
+	BusyRoom   int   `json:"busy_room,omitempty"`   // further messages a second, in one room of 20
+	Processors int   `json:"processors"`            // of each server
+	Speeds     []int `json:"speeds,omitempty"`      // of each server, in percent of the machine that was measured
+}
+
+// LoadBegins is when all pages are online, and work begins to take time. By then the signups' rows are saved.
+const LoadBegins = 5 * time.Second
+
+// Speed is that of a server, and 100 if Speeds does not list it.
+func (l *Load) Speed(id raft.ID) int {
+	if int(id) > len(l.Speeds) {
+		return 100
+	}
+	return l.Speeds[id-1]
+}
+
+func (p *Plan) checkLoad() error {
+	switch l := p.Load; {
+	case l.Pages < 1 || l.Pages > 20_000:
+		return fmt.Errorf("%d pages, want 1 to 20000", l.Pages)
+	case l.OlderPages < 0 || l.OlderPages > 100:
+		return fmt.Errorf("older_pages is %d, want a percentage", l.OlderPages)
+	case min(l.Messages, l.BusyRoom) < 0 || max(l.Messages, l.BusyRoom) > 1000:
+		return errors.New("want 0 to 1000 a second for messages and busy_room")
+	case l.Processors < 1 || l.Processors > 4:
+		return fmt.Errorf("%d processors, want 1 to 4", l.Processors)
+	case slices.ContainsFunc(l.Speeds, func(percent int) bool { return percent < 1 || percent > 1000 }):
+		return fmt.Errorf("speeds are %v, want 1 to 1000 percent each", l.Speeds)
+	case len(p.Ops)+p.Spares+len(p.Older)+len(p.Deviations) > 0:
+		return errors.New("such a plan has no ops, spares, older servers or deviations")
+	}
+	kinds := []FaultKind{Crash, Resign, Pause, Isolate}
+	for _, f := range p.Faults {
+		switch kind, _ := f.On.Place(); {
+		case !slices.Contains(kinds, f.Kind):
+			return fmt.Errorf("fault %d is %q, want one of %v", f.ID, f.Kind, kinds)
+		case kind != 'n' && f.On != TheLeader && f.On != TheNext:
+			return fmt.Errorf("fault %d strikes %q, want %q, %q or a server such as \"n1\"", f.ID, f.On, TheLeader, TheNext)
+		case f.When != "" || f.At < Span(LoadBegins):
+			return fmt.Errorf("fault %d needs a time from %v on, when the pages are online", f.ID, LoadBegins)
+		}
+	}
+	return nil
+}
