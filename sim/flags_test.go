@@ -43,15 +43,21 @@ func show(t *testing.T, again string, r *Result) {
 		c := Options{Until: *untilFlag}.Case(r.Plan)
 		c.Repro = "go test ./sim " + again
 		writeTo(t, *htmlFlag, func(w io.Writer) error { return WriteReport(w, &c) })
-		path, err := filepath.Abs(*htmlFlag)
-		if err != nil {
-			t.Fatal(err)
-		}
-		picture = "open " + path + " in a browser"
+		picture = "open " + fullPath(*htmlFlag) + " in a browser"
 	}
 	if r.Stopped == "" {
 		tell(t, r.String()+": nothing found\n"+r.Stats.Porcupine.String()+"\n\n"+strings.TrimSpace(report.Summary(r, picture)))
+	} else if *htmlFlag != "" {
+		tell(t, picture)
 	}
+}
+
+// fullPath says where the file of a flag is: go test runs in the folder sim, wherever it was started.
+func fullPath(name string) string {
+	if path, err := filepath.Abs(name); err == nil && name != "" {
+		return path
+	}
+	return name
 }
 
 // tell prints what somebody has asked to see. Without -v, go test drops the output of a package that passes. So if that output
@@ -94,7 +100,7 @@ func judge(t *testing.T, again string, r *Result) {
 	}
 	c.Tape = &Tape{}
 	c.Result = RunWith(plan, Options{Tape: c.Tape, Until: *untilFlag})
-	c.Log, c.Report, c.Build = *logFlag, *htmlFlag, runtime.Version()
+	c.Log, c.Report, c.Build = fullPath(*logFlag), fullPath(*htmlFlag), runtime.Version()
 	writeTo(t, *logFlag, func(w io.Writer) error { return WriteLog(w, &c) })
 	if c.Result.Failure == nil {
 		if r.Failure != nil && r.Stopped == "" {

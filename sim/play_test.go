@@ -225,6 +225,16 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 	}
 }
 
+// The summary says how much of the epilogue was checked, and how much was not.
+func TestSummaryCountsTheEpilogue(t *testing.T) {
+	r := Result{Stats: Stats{EpilogueCalls: 30, EpilogueUnjudged: 10}}
+	r.Stats.EpiloguePorcupine.Checked, r.Stats.EpiloguePorcupine.Unknown = 40, 5
+	want := "the judge passed 20 of 30 later calls, and Porcupine 40 operations (it gave up on 5)"
+	if text := report.Summary(&r, "how"); !strings.Contains(text, want) {
+		t.Errorf("nothing says %q:\n%s", want, text)
+	}
+}
+
 // A request that is taken gives a plan that can be saved and read again.
 func FuzzPlayRequest(f *testing.F) {
 	f.Add(requestOf("{}", `{"do":"cut-link","at":"2s","for":"1s","on":"n1","to":"n2"}`))

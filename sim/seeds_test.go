@@ -314,8 +314,10 @@ func TestARunIsTheSameEveryTime(t *testing.T) {
 // With -seed and no -run, only that world runs. It tells its story, and -html draws it although it passes.
 func TestSeedRunsOnlyItsWorld(t *testing.T) {
 	t.Parallel()
-	page := filepath.Join(t.TempDir(), "run.html")
-	out, err := exec.Command(os.Args[0], "-test.v", "-seed=3", "-html="+page).CombinedOutput()
+	cmd := exec.Command(fullPath(os.Args[0]), "-test.v", "-seed=3", "-html=run.html")
+	cmd.Dir = t.TempDir()
+	page := filepath.Join(cmd.Dir, "run.html")
+	out, err := cmd.CombinedOutput()
 	if html, _ := os.ReadFile(page); !strings.Contains(string(html), `"passed":true`) || !strings.Contains(string(out), "open "+page) {
 		t.Errorf("the page has %d bytes\n%s", len(html), out)
 	}

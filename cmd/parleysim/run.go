@@ -22,7 +22,8 @@ func newRun(io stdio) *cobra.Command {
 	c := &runCommand{stdio: io}
 	cmd := &cobra.Command{
 		Use: "run --seed=SEED|--plan=FILE", Short: "Run one world",
-		Long: `run runs one world. It prints a summary if all checks pass, and otherwise a card that explains the failure.
+		Long: `run runs one world. It prints a line of counts if all checks pass, and otherwise a card that explains
+the failure. To see what happened in a world, use report or play.
 
 A seed is a number or any text, such as a commit id. A plan is a JSON file. You can get one from
 run --save, shrink or fleet --out, and edit it.`,

@@ -53,7 +53,7 @@ func newReport(io stdio) *cobra.Command {
 		Use: "report --plan=FILE|--seed=SEED", Short: "Write what happened in a world as a web page or a log",
 		Long: "report draws a whole run, failing or not: the servers' roles, the faults, and the clients' calls.\n" +
 			"You can zoom in to single packets, and follow one message. The page is one file, and needs no network.\n\n" +
-			"--log writes a text instead, with a line for each event and a column for each server and client.",
+			"--log writes a text with a line for each event and a column for each server and client.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.html == "" && c.log == "" {
 				return usage("report needs --html=FILE or --log=FILE")
@@ -125,6 +125,9 @@ func (c *shrinkCommand) tell(told *sim.Case) error {
 		return c.sizes(told.Was)
 	case told.Result.Failure == nil:
 		fmt.Fprintln(c.stdio.out, told.Result.String())
+		if c.html != "" && isTerminal(c.stdio.out) {
+			fmt.Fprintf(c.stdio.out, "\nAll checks have passed. Open %s in a browser.\n", c.html)
+		}
 		return nil
 	}
 	fmt.Fprint(c.stdio.out, sim.Card(told))

@@ -41,6 +41,9 @@ func Summary(r *result.Result, picture string) string {
 	for _, v := range verdicts(r) {
 		line(v.By, v.Word+": "+v.Why)
 	}
+	if s.EpilogueCalls > 0 {
+		line("epilogue", epilogueChecks(s))
+	}
 	line("picture", picture)
 	return b.String()
 }
@@ -95,6 +98,16 @@ func mainFaults(r *result.Result) (main []plan.Fault) {
 	return main
 }
 
+// epilogueChecks tells how much of the epilogue's histories was checked. The verdicts count only the calls before it.
+func epilogueChecks(s *result.Stats) string {
+	text := fmt.Sprintf("the judge passed %d of %s, and Porcupine %s", s.EpilogueCalls-s.EpilogueUnjudged,
+		describe.Count(s.EpilogueCalls, "later call"), describe.Count(s.EpiloguePorcupine.Checked, "operation"))
+	if n := s.EpiloguePorcupine.Unknown; n > 0 {
+		text += fmt.Sprintf(" (it gave up on %d)", n)
+	}
+	return text
+}
+
 // verdict is what the checkers, the judge or Porcupine have decided.
 type verdict struct {
 	By   string `json:"by"`
@@ -128,6 +141,8 @@ func judgeVerdict(r *result.Result) (word, why string) {
 	switch {
 	case failedBy(r, "history"), r.Report.Verdict > lin.Unknown:
 		return "Fail", "it does not accept what the clients saw"
+	case s.Events == 0 && failedBy(r, check.Porcupine) && r.Stats.EpilogueCalls > 0: // the epilogue leaves no Report
+		return "Unknown", "it found nothing wrong, but may have seen only a part of the epilogue"
 	case s.Events == 0:
 		return "Skipped", notAsked
 	case r.Report.Verdict == lin.Unknown:
