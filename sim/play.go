@@ -95,6 +95,9 @@ func checkPlayable(p *Plan) error {
 		length += l.For
 	}
 	switch {
+	case p.Load != nil:
+		return errors.New("a world of the profile load cannot be played, because it records no single calls. " +
+			"parleysim report draws its servers and faults")
 	case length > maxPlayTime:
 		return tooLargeToPlay("it lasts %v, and the limit is %v", length, maxPlayTime)
 	case p.Items() > maxPlayItems:

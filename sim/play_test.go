@@ -121,6 +121,7 @@ func TestPlayExplainsRefusals(t *testing.T) {
 		{calm, `{"do":"add-server"}`, "no action"},
 		{`{"spares":1,"chaos":"1s"}`, `{"do":"crash","for":"1s","on":"n4"}`, "has not joined"},
 		{`{"faults":[{"kind":"lying-disk","on":"n2","at":"300ms"}]}`, crash, "fails before that moment"},
+		{`{"load":{"pages":10,"processors":1}}`, "null", "profile load"},
 		{`{"chaos":"1h"}`, "null", "too large"},
 		{`{"faults":[{"kind":"old-image","on":"n1","arg":100000}]}`, "null", "too large"},
 		{`{"ops":[` + strings.Repeat(`{"op":"send"},`, maxPlayItems) + `{"op":"send"}]}`, "null", "too large"},

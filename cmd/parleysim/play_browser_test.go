@@ -143,6 +143,18 @@ func TestBrowserShowsAReport(t *testing.T) {
 	p.await(`performance.getEntriesByType('resource').length === 0`)
 }
 
+// The report of a world under load tells its story, and claims nothing about what such a world does not record.
+func TestBrowserShowsAWorldUnderLoad(t *testing.T) {
+	tier.Nightly(t, "play")
+	page := filepath.Join(t.TempDir(), "run.html")
+	parleysimIn(t.Context(), `{"chaos": "9s", "load": {"pages": 30, "messages": 1, "processors": 1},
+		"faults": [{"kind": "crash", "on": "leader", "at": "6s", "for": "10m"}]}`, "report", "--plan=-", "--html="+page)
+	p := openTab(t, "file://"+page, 1280)
+	p.shows("#load", "pages are back")
+	p.shows("#lead", "not drawn")
+	p.await(`$('#picture .down') && !$('#logs').checkVisibility() && !$('#outcome').checkVisibility()`)
+}
+
 // One can give each kind of edit, is told of a refusal, can undo, and saves a plan that repeats the run.
 func TestBrowserPlays(t *testing.T) {
 	tier.Nightly(t, "play")

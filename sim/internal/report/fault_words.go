@@ -117,6 +117,7 @@ var faultFamilies = []faultFamily{
 		"client-die":        "@ crashes at an exact step.",
 		"stream-reset":      "The connections of @ break.",
 		"client-cut":        "@ reaches only some of the servers.",
+		"client-stall":      "The program on @ stalls, and then goes on with what it knew before.",
 		"client-slow":       "The network of @ is slow.",
 	}},
 	{"operators", map[plan.FaultKind]string{
@@ -151,7 +152,6 @@ var faultFamilies = []faultFamily{
 		"rough-restores":     "The epilogue is to take devices through restores while old servers still answer.",
 		"meet-job":           "In the epilogue, commands are to interfere with a background job.",
 		"few-identifiers":    "Clients take keys and names from a small pool, so that these collide.",
-		"client-stall":       "The program on @ stalls, and then goes on with what it knew before.",
 		"old-values":         "People make old calls again, also with values that are used up or taken away.",
 		"one-account":        "People aim most of their commands at one account.",
 		"one-room":           "People aim most of their commands at one room.",

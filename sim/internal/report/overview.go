@@ -28,6 +28,8 @@ type overview struct {
 	Faults    []pageFault `json:"faults"`
 	Calls     []pageCall  `json:"calls"`
 	Porcupine string      `json:"porcupine"` // its own page; empty: there is none
+	UnderLoad bool        `json:"underLoad"` // such a world records no calls, packets, links or logs
+	LoadStory []string    `json:"loadStory"` // what it tells instead
 }
 
 type interval struct {
@@ -76,6 +78,7 @@ func (d *picturing) overview() {
 	r, p, o := &d.c.Result, d.p, tape.OutlineOf(d.c.Tape)
 	p.World, p.Note, p.Verdicts = fmt.Sprintf("seed %d", r.Plan.Seed), r.Plan.Note, verdicts(r)
 	p.Struck = faultsByFamily(r.Stats.Faults)
+	p.UnderLoad, p.LoadStory = r.Plan.Load != nil, r.Story
 	p.End, p.Chaos = max(int64(r.Stats.Virtual), d.times[len(d.times)-1]), int64(r.Plan.Chaos)
 	for i, phase := range o.Phases {
 		if i > 0 {
@@ -125,8 +128,8 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", Faint: true}
 	}
 	shown := pageFault{interval: interval{at, at + int64(f.M)}, Kind: f.Text}
-	if healed := int64(d.c.Result.Plan.Chaos); at <= healed {
-		shown.Until = min(shown.Until, healed)
+	if p := &d.c.Result.Plan; p.Load == nil && at <= int64(p.Chaos) { // under load, the end of the chaos heals nothing
+		shown.Until = min(shown.Until, int64(p.Chaos))
 	}
 	if f.To.Kind != 0 {
 		shown.On = f.To.String()

@@ -27,6 +27,7 @@ func Summary(r *result.Result, picture string) string {
 		}
 		word, why := checkersVerdict(r)
 		line("checkers", word+": "+why)
+		line("picture", picture)
 		return b.String()
 	}
 	line("faults", faultsByFamily(s.Faults))

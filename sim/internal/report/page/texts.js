@@ -4,6 +4,8 @@ import { button, byId, capitalize, duration, element, table, timedRow } from './
 /** @param {Run} run @param {(t: number) => void} goTo @param {(t: number) => void} goToEvent */
 export function showTexts(run, goTo, goToEvent) {
   showHeader(run);
+  document.body.classList.toggle('under-load', run.underLoad);
+  byId('load-story').replaceChildren(...run.loadStory.map((line) => element('p', '', line)));
   byId('verdicts').replaceChildren(...run.verdicts.map((v) => verdictBox(run, v)));
   const faults = run.faults.map((f) => {
     const length = f.until - f.from > 1e6 ? `, ${duration(f.until - f.from)}` : '';
@@ -32,7 +34,8 @@ function showHeader(run) {
     const n = run.messages.filter((call) => call.outcome === outcome).length;
     return n ? `${n} ${outcome}` : [];
   });
-  const totals = `Faults: ${run.struck}. Messages: ${outcomes.join(', ') || 'none'}.`;
+  const messages = run.underLoad ? 'not drawn in a world under load' : outcomes.join(', ') || 'none';
+  const totals = `Faults: ${run.struck}. Messages: ${messages}.`;
   let [head, ...lines] = lesson.length ? [title, ...lesson] : [run.head, totals, title];
   if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
   const verdict = run.passed ? 'Passed' : `Failed: ${run.checker}`;

@@ -69,6 +69,8 @@ interface Picture {
   world: string;
   note: string;
   struck: string;
+  underLoad: boolean;
+  loadStory: string[];
   passed: boolean;
   checker: string;
   head: string;
