@@ -199,6 +199,26 @@ func TestRenumberingChangesThePast(t *testing.T) {
 	}
 }
 
+// A drill of notifications gives orders as a crowd does, but draws nothing. Its world can be recorded all the same.
+func TestTapeRecordsANotificationDrill(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	for seed := range uint64(60) {
+		p := Generate(seed, Lite)
+		if !p.HasNotifications() {
+			continue
+		}
+		c := NewCase(p)
+		if c.Result.Trace != runSeed(seed, Lite).Trace {
+			t.Errorf("seed %d runs differently with a tape", seed)
+		}
+		if slices.ContainsFunc(c.Tape.Facts, func(f Fact) bool { return f.Text == "the leader oversleeps" }) {
+			return
+		}
+	}
+	t.Error("no world has had a drill")
+}
+
 // The picture has a plain sentence for each kind of fault.
 func TestEveryFaultIsExplained(t *testing.T) {
 	p := Generate(1, Lite)

@@ -64,7 +64,8 @@ func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", dra
 // allowed returns the orders that the plan has not left out. Checks rely on the feature level that a crowd asks for, so without
 // that request a world could fail in the same way, and have no bug.
 func (c *crowdCluster) allowed(orders []crowd.Order) []crowd.Order {
-	if len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil {
+	isDrill := c.r == nil // it only borrows give: its orders are fixed, and are no moves
+	if isDrill || len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil {
 		return orders
 	}
 	return slices.DeleteFunc(slices.Clone(orders), func(o crowd.Order) bool {
