@@ -77,6 +77,9 @@ func distinctTimes(t *tape.Tape) []int64 {
 func (d *picturing) overview() {
 	r, p, o := &d.c.Result, d.p, tape.OutlineOf(d.c.Tape)
 	p.World, p.Note, p.Verdicts = fmt.Sprintf("seed %d", r.Plan.Seed), r.Plan.Note, verdicts(r)
+	if profile := r.Plan.Profile; profile != "" && profile != plan.Lite {
+		p.World += ", profile " + string(profile)
+	}
 	p.Struck = faultsByFamily(r.Stats.Faults)
 	p.UnderLoad, p.LoadStory = r.Plan.Load != nil, r.Story
 	p.End, p.Chaos = max(int64(r.Stats.Virtual), d.times[len(d.times)-1]), int64(r.Plan.Chaos)

@@ -101,8 +101,11 @@ func mainFaults(r *result.Result) (main []plan.Fault) {
 
 // epilogueChecks tells how much of the epilogue's histories was checked. The verdicts count only the calls before it.
 func epilogueChecks(s *result.Stats) string {
-	text := fmt.Sprintf("the judge passed %d of %s, and Porcupine %s", s.EpilogueCalls-s.EpilogueUnjudged,
-		describe.Count(s.EpilogueCalls, "later call"), describe.Count(s.EpiloguePorcupine.Checked, "operation"))
+	text := fmt.Sprintf("the judge passed %d of %s", s.EpilogueCalls-s.EpilogueUnjudged,
+		describe.Count(s.EpilogueCalls, "later call"))
+	if c := s.EpiloguePorcupine; c.Checked+c.Unknown > 0 {
+		text += ", and Porcupine " + describe.Count(c.Checked, "operation")
+	}
 	if n := s.EpiloguePorcupine.Unknown; n > 0 {
 		text += fmt.Sprintf(" (it gave up on %d)", n)
 	}

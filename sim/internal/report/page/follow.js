@@ -43,12 +43,18 @@ export function drawFollowed(c, call) {
   }
 }
 
-/** The message with most to tell: the slowest that was acknowledged, unless it took dozens of attempts. @param {Run} run */
+/**
+ * The message with most to tell: the slowest that was acknowledged, unless it took dozens of attempts.
+ * Those with a retry come first, and then those of the plan's own clients.
+ * @param {Run} run
+ */
 export function suggestedMessage(run) {
   /** @param {Call} call */
   const score = (call) => (call.outcome === 'acknowledged' && attemptsOf(call) < 30 ? call.until - call.from : 0);
-  const own = run.messages.filter((call) => run.clients.includes(call.on));
-  return (own.length ? own : run.messages).toSorted((a, b) => score(b) - score(a)).at(0);
+  const retried = run.messages.filter((call) => score(call) > 0 && attemptsOf(call) > 1);
+  const candidates = retried.length ? retried : run.messages;
+  const own = candidates.filter((call) => run.clients.includes(call.on));
+  return (own.length ? own : candidates).toSorted((a, b) => score(b) - score(a)).at(0);
 }
 
 /** @param {Run} run @param {Call | undefined} chosen @param {(t: number) => void} goTo */
@@ -70,6 +76,8 @@ export function listHops(run, chosen, goTo) {
   const after = chosen.outcome === 'unanswered' ? '' : ` after ${duration(chosen.until - chosen.from)}`;
   const wish = chosen.text.replace(/ to "u(\d\d?)"$/, ' to u$1, the account of c$1');
   byId('outcome').textContent = `${chosen.on} wants to ${wish}: ${chosen.outcome}${after}.`;
+  const wait = (chosen.hops.at(0)?.at ?? chosen.from) - chosen.from;
+  if (wait > 1e8) byId('outcome').append(` It waits in the client for ${duration(wait)} before its first attempt.`);
   for (const hop of numberedHops(chosen)) {
     byId('hops').append(timedRow(hop.at, hop.text, () => goTo(hop.at), hop.lost ? 'lost' : ''));
   }

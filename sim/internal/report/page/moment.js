@@ -16,6 +16,15 @@ export function showMoment(run, t) {
   byId('logs').replaceChildren(table(['', 'role', 'term', 'log', 'on disk', 'commit'], rows));
   byId('phase').textContent = PHASES[run.phases.findLast((phase) => phase.from <= t)?.name ?? 'chaos'];
   run.faults.forEach((f, i) => byId('faults').children[i].classList.toggle('active', f.from === t || covers(f, t)));
+  scrollToFault(run.faults.findLastIndex((f) => f.from <= t));
+}
+
+/** Scrolls the list of faults, but not the page, and not while somebody uses the list. @param {number} place */
+function scrollToFault(place) {
+  const list = byId('faults');
+  if (place < 0 || list.matches(':focus-within')) return;
+  const [frame, row] = [list, list.children[place]].map((e) => e.getBoundingClientRect());
+  if (row.top < frame.top || row.bottom > frame.bottom) list.scrollTop += row.top - frame.top - frame.height / 2;
 }
 
 /** @param {Run} run @param {number} t */

@@ -28,7 +28,7 @@ export function filterSteps(run, filter) {
 /** @param {Canvas} c @param {Step[]} steps those in view */
 export function drawPackets(c, steps) {
   const { run, scale } = c;
-  drawLogs(c);
+  if (!c.run.underLoad) drawLogs(c);
   for (const save of run.saves) {
     const span = { from: run.steps[save.a].t, until: run.steps[save.b]?.t ?? run.end };
     if (!overlaps(span, scale)) continue;
