@@ -23,7 +23,7 @@ func (w *World) scheduleSends() {
 func (c *Client) sendTimed(op plan.Op) {
 	w, why := c.World, c.whyNotSend()
 	if why == "" {
-		c.finished = false // the world must wait for the answer
+		c.finished = false                                                            // the world must wait for the answer
 		c.Submit(chat.Send{To: AccountName(op.To), Body: op.Text}, false, c.Answered) // no stall holds it back
 		return
 	}
