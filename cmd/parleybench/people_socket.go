@@ -23,7 +23,19 @@ type pageSocket struct {
 
 // dialing lets one handshake begin at a time, after the frames that have arrived. Browsers have a processor each, so they would not
 // keep each other from reading.
-var dialing sync.Mutex
+var dialing = make(chan struct{}, 1)
+
+// awaitTurnToDial lets a page that gives up leave the queue. Under overload a turn takes long, and attempts that nobody
+// waits for would pile up in front of the others.
+func awaitTurnToDial(ctx context.Context) error {
+	select {
+	case dialing <- struct{}{}:
+		runtime.Gosched()
+		<-dialing
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
 
 // get makes a request on a connection of its own.
 func get(ctx context.Context, url string, header http.Header, wantStatus int) (*pageSocket, error) {
@@ -31,9 +43,9 @@ func get(ctx context.Context, url string, header http.Header, wantStatus int) (*
 	if err != nil {
 		return nil, err
 	}
-	dialing.Lock()
-	runtime.Gosched()
-	dialing.Unlock()
+	if err := awaitTurnToDial(ctx); err != nil {
+		return nil, err
+	}
 	conn, err := (&tls.Dialer{Config: anyKey}).DialContext(ctx, "tcp", request.URL.Host)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -70,4 +71,15 @@ func lastRow(t *testing.T, args string) (cells []string) {
 	}
 	rows := strings.Split(strings.TrimSpace(out.String()), "\n")
 	return strings.Split(rows[len(rows)-1], " | ")
+}
+
+// A page that has given up does not wait for its turn to dial.
+func TestAbandonedDialLeavesTheQueue(t *testing.T) {
+	dialing <- struct{}{}
+	defer func() { <-dialing }()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if awaitTurnToDial(ctx) == nil {
+		t.Error("it may dial")
+	}
 }
