@@ -130,8 +130,9 @@ func TestAccessTestsKnowEveryCall(t *testing.T) {
 			t.Errorf("everyCall has no %s", kind.Name())
 		}
 	}
-	if n := new(wire.ClientFrame).ProtoReflect().Descriptor().Fields().Len(); n != 6 {
-		t.Errorf("a frame has %d parts; known are hello, calls, attaches, acks, detaches, and the screen, which only leaves pushes out", n)
+	if n := new(wire.ClientFrame).ProtoReflect().Descriptor().Fields().Len(); n != 7 {
+		t.Errorf("a frame has %d parts; known are hello, calls, attaches, acks, detaches, beats, "+
+			"and the screen, which only leaves pushes out", n)
 	}
 	if n := len(wire.Chat_ServiceDesc.Methods) + len(wire.Chat_ServiceDesc.Streams); n != 2 {
 		t.Errorf("the service has %d methods; known are Session and Status", n)

@@ -41,3 +41,20 @@ func TestBeatsDoNotPileUp(t *testing.T) {
 		t.Errorf("%d frames wait, the first with %v", len(o.frames), o.frames[0].Beat)
 	}
 }
+
+// stuckLine leaves all frames in the outbox.
+type stuckLine struct{ sessionLine }
+
+func (stuckLine) sendNow() bool { return false }
+
+// A beat's time to return shows how many clients a server has, so only a session with a login gets it.
+func TestBeatsHideTheCrowdFromStrangers(t *testing.T) {
+	for known, want := range map[bool]uint32{false: 0, true: 400} {
+		c := &chatSession{line: stuckLine{}}
+		c.known.Store(known)
+		c.beat(&wire.Beat{ReturnMs: 400})
+		if got := c.out.frames[0].Beat.ReturnMs; got != want {
+			t.Errorf("with a login: %v; the beat says %d ms, want %d", known, got, want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -92,4 +93,27 @@ func TestPlannedStopMovesPages(t *testing.T) {
 	v.want(http.StatusServiceUnavailable, "GET", readyPath, "")
 	contains(t, stays.call(`"whoami":{}`), `"name":"ada"`)
 	_ = stays.CloseNow() // so the server need not wait for its turn
+}
+
+// A server that drains asks a bot in Socket Mode to connect again. Another server has what the bot has not acknowledged.
+func TestPlannedStopMovesSocketModeBots(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	o := realnettest.Options{Size: 3, NoSearch: true}
+	o.Tuning.DrainAbove, o.Tuning.DrainEvery = 1, time.Hour
+	c := start(t, Config{}, o)
+	room, b := hookRoom(t, c), newAPIBot(t, c, "echo")
+	stays := b.connect()
+	room.do(chat.Send{To: "echo", Body: "one"})
+	id := stays.next().get(eventID)
+	goes := b.connect()
+	goes.next().has(eventID, id)
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	stopping.Go(func() { c.Stop(0) })
+	goes.next().has("type", "disconnect", "reason", "refresh_requested",
+		"debug_info.why", "this server cannot serve the bot's feed now") // and not the end of the server
+	_ = stays.CloseNow() // so the server need not wait for its turn
+	stopping.Wait()
+	b.at(c, 1).connect().next().has(eventID, id, eventText, "one")
 }

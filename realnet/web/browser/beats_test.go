@@ -10,17 +10,23 @@ import (
 	"parley/internal/tier"
 )
 
-// watchSockets notes new sockets, and waits until the page's own has brought a beat. It makes searches hang, so that only
-// the word of a standby can move the page.
+// watchSockets notes new sockets. It makes searches hang, so that only the word of a standby can move the page.
+// It waits for a regular beat while no call is open: with one, a hidden page would search before its beat is late.
 const watchSockets = `await new Promise((resolve) => {
-	const { send } = WebSocket.prototype;
+	const { send } = WebSocket.prototype, open = new Set();
 	window.sockets = [];
 	window.fetch = () => new Promise(() => {});
 	WebSocket.prototype.send = function (text) {
 		if (!sockets.includes(this)) {
 			sockets.push(this);
-			this.addEventListener('message', ({ data }) => JSON.parse(data).beat && resolve(this.beats = true));
+			this.addEventListener('message', ({ data }) => {
+				const { beat, replies = [] } = JSON.parse(data);
+				for (const { id } of replies) open.delete(id);
+				if (beat?.current && this.beats && !open.size) resolve(true);
+				this.beats ||= Boolean(beat);
+			});
 		}
+		for (const { id } of JSON.parse(text).calls ?? []) open.add(id);
 		send.call(this, text);
 	};
 	Object.defineProperty(document, 'hidden', { value: $[0] });
