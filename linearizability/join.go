@@ -70,9 +70,10 @@ func joinedMeta(parts []*History, skew uint64) (Meta, error) {
 			text = "it is of another cluster, or of another epoch of it"
 		case m.Rules != meta.Rules:
 			text = fmt.Sprintf("it was recorded under the rules %v, the first under %v", m.Rules, meta.Rules)
-		case m.LeaseMs != meta.LeaseMs || m.MaxDevices != meta.MaxDevices,
-			m.KeptOwn != meta.KeptOwn || m.Counted != meta.Counted || m.OldNames != meta.OldNames:
+		case m.LeaseMs != meta.LeaseMs || m.MaxDevices != meta.MaxDevices:
 			text = "it names another lease, or another limit on devices"
+		case m.KeptOwn != meta.KeptOwn || m.Counted != meta.Counted || m.OldNames != meta.OldNames:
+			text = "it has another kept_own, counted or old_names"
 		case m.Positions != meta.Positions:
 			text = "one has positions, the other has none"
 		}

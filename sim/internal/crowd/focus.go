@@ -62,6 +62,9 @@ func (c *crowd) playEpisode(focus Focus, n int) {
 	if e == nil {
 		return
 	}
+	if !c.oneIn(3) {
+		e.furnish(focus)
+	}
 	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
 	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)} // one may be about what the thing belongs to, or holds
 	for range 2 + c.upTo(6) {
@@ -75,6 +78,7 @@ func (c *crowd) playEpisode(focus Focus, n int) {
 	c.turn("end of episode", n)
 	c.orders = append(c.orders, e.stalled...)
 	c.commit()
+	c.ask(c.administrator(), e.lists()...)
 	c.look(e.either(), e.in())
 	c.drain(c.names...)
 }
@@ -84,6 +88,7 @@ func (c *crowd) newEpisode(focus Focus) *episode {
 	c.enterAll()
 	e := &episode{crowd: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.next()), chatmodel.HashOf(c.next())}}
 	e.person, e.other = c.two()
+	c.administrator() // or else the lists are refused
 	e.room = c.newRoom(e.person, c.oneIn(2), e.other)
 	if e.room == nil {
 		return nil
@@ -114,11 +119,16 @@ func (e *episode) step(move func()) {
 	e.commit()
 	reader := e.either()
 	e.ask(reader, pick(e.crowd, e.queryOf(reader, e.place), e.threadQuery(reader, e.place, e.seq), e.threadQuery(reader, e.place, e.seq)))
-	e.ask(e.names[0], pick[replica.Query](e.crowd, replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListHooks{},
-		replica.ListReports{}, replica.ListDevices{Name: e.person}, replica.ListBelongings{Name: e.person}))
+	e.ask(e.names[0], pick(e.crowd, e.lists()...))
 	if e.device(e.person) == nil && e.oneIn(2) {
 		e.enterAll()
 	}
+}
+
+// lists are an administrator's queries. They show the effects that no result shows, such as that of revoking an invite.
+func (e *episode) lists() []replica.Query {
+	return []replica.Query{replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListHooks{},
+		replica.ListReports{}, replica.ListDevices{Name: e.person}, replica.ListBelongings{Name: e.person}}
 }
 
 func (e *episode) either() string { return pick(e.crowd, e.person, e.other) }

@@ -19,8 +19,12 @@ func (e *episode) accountMoves() []func() {
 			e.byAdmin(chat.SetRole{Name: name}, chat.SetRole{Name: name, Admin: true}, chat.SetRole{Name: name, Guest: true})
 		},
 		func() { e.login(name, !e.oneIn(4)) },
-		func() { e.oneOf(name, chat.Logout{}, chat.Passwd{CloseOthers: e.oneIn(2)}, chat.EndDevices{All: true}) },
 		func() {
+			e.addDevice()
+			e.oneOf(name, chat.Logout{}, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.EndDevices{All: true})
+		},
+		func() {
+			e.addDevice()
 			e.oneOf(e.administrator(), chat.ResetPassword{Name: name}, chat.EndDevices{Name: name, All: true})
 		},
 		func() {
@@ -70,14 +74,45 @@ func (e *episode) messageMoves() []func() {
 	in, seq := e.in(), e.seq
 	return []func(){
 		func() {
-			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: chatmodel.Emoji()[e.upTo(2)], Remove: e.oneIn(2)})
+			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: pick(e.crowd, chatmodel.Emoji()[:4]...), Remove: e.oneIn(3)})
 		},
-		func() { e.do(e.either(), chat.Pin{In: in, Seq: seq, Remove: e.oneIn(2)}) },
+		func() { e.do(e.either(), chat.Pin{In: in, Seq: seq, Remove: e.oneIn(3)}) },
 		func() { e.do(e.either(), chat.Follow{In: in, Seq: seq, Stop: e.oneIn(2)}) },
 		func() { e.do(e.either(), chat.MarkThread{In: in, Root: seq, Seq: e.number(e.other, e.place)}) },
 		func() { e.do(e.person, chat.Edit{In: in, Seq: seq, Body: e.mention()}) },
 		func() { e.cluster.Leap(pick(e.crowd, time.Minute, 13*time.Hour)) },
 		e.answer, e.answer, e.revise, e.report, e.write, e.markRead, e.membership, e.block,
+	}
+}
+
+// furnish gives the thing what commands can take away or replace. An episode has too few kinds of moves to build that up itself.
+func (e *episode) furnish(focus Focus) {
+	in, room := e.in(), chat.Where{ID: e.room.ID}
+	switch focus {
+	case OneAccount:
+		e.addDevice()
+		e.asAdmin(chat.CreateInvite{Hash: e.secrets[0], Uses: 2, LifeNs: hour})
+		e.byAdmin(chat.CreateReset{Name: e.person, Hash: e.secret(), LifeNs: hour})
+		e.do(e.person, chat.CreateHook{Room: room, Name: "alerts", Hash: e.secrets[1]})
+	case OneRoom:
+		e.do(e.person, chat.CreateHook{Room: room, Name: "alerts", Hash: e.secret()})
+		e.write()
+		e.answer()
+	case OneMessage:
+		for _, emoji := range chatmodel.Emoji()[1:3] {
+			e.do(e.either(), chat.React{In: in, Seq: e.seq, Emoji: emoji})
+		}
+		e.do(e.either(), chat.Pin{In: in, Seq: e.seq}, chat.ReportMessage{In: in, Seq: e.seq})
+		e.answer()
+	}
+	e.commit()
+}
+
+// addDevice mostly gives the person a second device. With one, a command cannot show which devices it ends.
+func (e *episode) addDevice() {
+	if a := e.account(e.person); a != nil && len(a.Devices) < 2 && !e.oneIn(8) {
+		e.login(e.person, true)
+		e.commit()
 	}
 }
 
@@ -189,12 +224,12 @@ func (e *episode) asAdmin(commands ...chat.Command) {
 }
 
 func (e *episode) invite() {
-	if e.oneIn(2) {
+	if e.oneIn(3) {
 		e.signup(fmt.Sprint("n", e.next()), e.secret())
 		return
 	}
 	create := chat.CreateInvite{Hash: e.secret(), Uses: uint64(1 + e.upTo(2)), LifeNs: hour, Admin: e.oneIn(3)}
-	e.asAdmin(create, create, chat.RevokeInvite{Hash: e.secret()})
+	e.asAdmin(create, chat.RevokeInvite{Hash: e.secret()})
 }
 
 func (e *episode) bot() {
