@@ -84,6 +84,54 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	}
 }
 
+// A reader that settles an event from before a recovery does not settle the event that has its number now.
+func TestLateSettleAfterRecover(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s, ctx := cluster(t, 1), patient(t)
+	ok := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}, FollowRestore: true})
+	ok(ada, err)
+	defer ada.Close()
+	ok(ada.Do(ctx, chat.Signup{Name: "ada"}))
+	ok(ada.Do(ctx, chat.Send{To: "ada", Body: "hi"}))
+	stalled, err := ada.Watch(ctx, realnet.WatchFrom{Cursor: true})
+	ok(stalled, err)
+	old, err := stalled.Next(ctx)
+	ok(old, err)
+	renewed := make(chan replica.Push, 16)
+	ahead, err := ada.WatchFunc(ctx, realnet.WatchFrom{Cursor: true}, func(p replica.Push) {
+		if p.Pos.Epoch != old.Pos.Epoch {
+			renewed <- p
+		}
+	})
+	ok(ahead, err)
+
+	s.kill(0)
+	if code, out, stderr := outcome(t, "recover", "--force", "--data", s.dirs[0]); code != 0 {
+		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
+	}
+	s.start(0)
+	realnettest.Until(t, "an event of the new epoch", func() bool { return len(renewed) > 0 })
+	wantCursor := func(settled error, want uint64) {
+		t.Helper()
+		r, err := ada.Ask(ctx, replica.Whoami{}, false)
+		ok(r, errors.Join(settled, err))
+		if r.Identity.Cursor != want {
+			t.Fatalf("the cursor is %d, want %d", r.Identity.Cursor, want)
+		}
+	}
+	n := old.Event.N
+	wantCursor(stalled.Settle(ctx, n), n-1)
+	wantCursor(ahead.SettleIn(ctx, old.Pos.Epoch, n), n-1)
+	wantCursor(ahead.Settle(ctx, n), n)
+}
+
 // Of a damaged last copy recover takes what is sound, and names the rest. The settings are those of today.
 func TestRecoverDamagedServer(t *testing.T) {
 	s := cluster(t, 1)

@@ -139,7 +139,7 @@ func (f *watched) deliver(p *replica.Push, out *Output) {
 }
 
 func (f *watched) ack(in Ack, out *Output) {
-	if f.crossed && in.Epoch != 0 && in.Epoch != f.pos.Epoch { // the reader has yet to notice the restore
+	if in.Epoch != 0 && in.Epoch != max(f.pos.Epoch, 1) { // the reader has yet to notice the restore
 		return
 	}
 	if f.crossed && in.N > f.reader.Cursor { // it is for events of the older epoch

@@ -90,6 +90,7 @@ func TestFeedFollowsARestore(t *testing.T) {
 		{Start{From: From{After: 4}}, "ask s0 at 2/10 after 4"},
 		{Closing{Sub: 1, Why: replica.OtherHistory, Pos: at(1, 50)}, "left, ask s1 at 2/10 after 4, pass over"},
 		{Attached{Sub: 2, After: 4, Pos: at(2, 10)}, "began"},
+		{Ack{N: 4, Epoch: 1}, ""},
 		{Ack{N: 4}, "acked, ack 4"},
 		{Move{1, 0}, "left, ask s0 at 2/10 after 4"},
 		{Closing{Sub: 3, Why: replica.OtherHistory, Pos: at(3, 7)}, "left, ask s1 at 3/7, read"},

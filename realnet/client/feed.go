@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +103,7 @@ type Feed struct {
 	mu     sync.Mutex // of what a reader and the owner share
 	ready  []replica.Push
 	first  replica.Attached
-	epoch  uint64         // of the last event that Next has returned
+	epoch  uint64         // of the last event that the reader has got, or else of where it began
 	anchor session.Anchor // only the owner changes it
 	err    error          // why there will be no more
 	bell   chan struct{}  // rung when one of these changes; one reader
@@ -201,22 +202,40 @@ func (f *Feed) Attached() replica.Attached {
 }
 
 // Ack says that everything up to event n is stored here, and the messages that marks name. It has no effect if the cluster
-// was restored after the last event that Next has returned.
-func (f *Feed) Ack(n uint64, marks ...chat.Mark) {
+// was restored after the last event that the reader has got. A reader that takes further events before it acknowledges uses AckIn.
+func (f *Feed) Ack(n uint64, marks ...chat.Mark) { f.AckIn(f.readerEpoch(), n, marks...) }
+
+func (f *Feed) readerEpoch() uint64 {
 	f.mu.Lock()
-	epoch := f.epoch
-	f.mu.Unlock()
+	defer f.mu.Unlock()
+	return f.epoch
+}
+
+func (f *Feed) setReaderEpoch(epoch uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.epoch = epoch
+}
+
+// AckIn is Ack for the event that came with this Push.Pos.Epoch. A restore gives the numbers of lost events to new ones, so only
+// the epoch and the number together name an event.
+func (f *Feed) AckIn(epoch, n uint64, marks ...chat.Mark) {
 	f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Marks: marks, Epoch: epoch})
 }
 
 // Settle waits until the cluster has decided that this device has everything up to event n: then there is room in its queue,
-// and nobody is told that it did not receive them.
+// and nobody is told that it did not receive them. It takes n as Ack does, and does not wait for events from before a restore.
 func (f *Feed) Settle(ctx context.Context, n uint64) error {
+	return f.SettleIn(ctx, f.readerEpoch(), n)
+}
+
+// SettleIn is Settle for the event that came with this Push.Pos.Epoch: see AckIn.
+func (f *Feed) SettleIn(ctx context.Context, epoch, n uint64) error {
 	const again = 500 * time.Millisecond // word of it may be lost between servers
 	var said time.Time
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		if time.Since(said) >= again {
-			f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Now: true})
+			f.client.owner.post(f.client, feedAcked{Feed: f.name, N: n, Now: true, Epoch: epoch})
 			said = time.Now()
 		}
 		reply, err := f.client.Ask(ctx, replica.Whoami{}, false)
@@ -225,6 +244,8 @@ func (f *Feed) Settle(ctx context.Context, n uint64) error {
 			return err
 		case reply.Identity == nil:
 			return fmt.Errorf("settle the feed: %s", reply.Code)
+		case epoch != 0 && reply.Pos.Epoch > epoch:
+			return nil
 		case reply.Identity.Cursor >= n, reply.Identity.Queued == 0 && f.client.cfg.FollowRestore: // n may be of an older epoch
 			return nil
 		}
@@ -251,6 +272,9 @@ func (e feedStarted) happen(c *Client) {
 	if c.dead {
 		f.fail(ErrClosed)
 		return
+	}
+	if c.cfg.FollowRestore && !e.from.Cursor { // the first grant may be of a later epoch
+		f.setReaderEpoch(cmp.Or(e.from.Epoch, c.watcher.Pos().Epoch))
 	}
 	c.feeds = append(c.feeds, f)
 	c.stepFeeds(watch.Start{Feed: f.name, From: watch.From(e.from), Server: c.feedServer()})
@@ -310,7 +334,7 @@ func (f *Feed) note(n *watch.Note) {
 		c.record(Observation{Kind: FeedOpened, Feed: f.id, After: n.Attached.After, Server: server})
 		if n.Kind == watch.Began {
 			f.mu.Lock()
-			f.first = *n.Attached
+			f.first, f.epoch = *n.Attached, cmp.Or(f.epoch, n.Attached.Pos.Epoch)
 			f.mu.Unlock()
 			f.ring()
 		}
@@ -344,6 +368,9 @@ func (f *Feed) note(n *watch.Note) {
 // hand gives an event to the reader.
 func (f *Feed) hand(p replica.Push) {
 	if f.take != nil {
+		if p.IsEvent() {
+			f.setReaderEpoch(p.Pos.Epoch)
+		}
 		f.take(p)
 		return
 	}

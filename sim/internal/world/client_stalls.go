@@ -86,19 +86,19 @@ func (c *Client) endStall() {
 	c.next()
 }
 
-// acknowledgeAfter has the reader acknowledge later what it has stored by now, unless it has started another feed by then. Half of
-// the readers cannot say of which epoch that is, as when one goroutine takes events and another stores them.
+// acknowledgeAfter has the reader acknowledge later what it has stored by now. Half of the readers do not say of which
+// epoch that is.
 func (c *Client) acknowledgeAfter(d time.Duration) {
 	ack, epoch, starts := watch.Ack{Feed: mainFeed, N: c.cursor, Marks: slices.Clone(c.stall.marks)}, c.seen.Epoch, c.feed.starts
-	knowsEpoch := c.feedRoll().UpTo(2) == 0
+	knowsEpoch := c.feedRoll().UpTo(2) == 0 && epoch != 0
 	if knowsEpoch {
 		ack.Epoch = epoch
 	}
 	c.Later(d, "late-ack", func() {
-		if c.feed.starts != starts {
+		outdated := c.Placed && c.seen.Epoch != epoch
+		if c.feed.starts != starts && !(outdated && knowsEpoch) { // only its epoch keeps it from counting for another feed
 			return
 		}
-		outdated := c.Placed && c.seen.Epoch != epoch
 		c.World.Mark(lateAck, c.Name)
 		c.World.MarkIf(outdated, ackOfOldFeed, c.Name)
 		c.World.say(tape.Client(c.Number), "ends a stall, and tells its feed that it has stored event %d of epoch %d", ack.N, epoch)

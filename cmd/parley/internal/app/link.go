@@ -42,8 +42,8 @@ type Feed interface {
 	Next(ctx context.Context) (replica.Push, error)
 	Attached() replica.Attached
 	Anchor() session.Anchor
-	Ack(n uint64, marks ...chat.Mark)
-	Settle(ctx context.Context, n uint64) error
+	AckIn(epoch, n uint64, marks ...chat.Mark)
+	SettleIn(ctx context.Context, epoch, n uint64) error
 	Close()
 }
 

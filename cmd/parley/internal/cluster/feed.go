@@ -206,7 +206,7 @@ const SettleWithin = 3 * time.Second
 // Release takes nothing more from the feed. What it returns leaves it, as soon as the cluster has decided that what came
 // is received: until then others find the queue full, and may be told that their messages were not delivered.
 func (r *Reader) Release() (leave func()) {
-	f, n := r.Feed, r.Inbox.Cursor
+	f, epoch, n := r.Feed, r.Inbox.CurrentEpoch(), r.Inbox.Cursor
 	r.Feed, r.Pushes = nil, nil
 	if f == nil {
 		return func() {}
@@ -218,7 +218,7 @@ func (r *Reader) Release() (leave func()) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), SettleWithin)
 		defer cancel()
-		if err := f.Settle(ctx, n); errors.Is(err, context.DeadlineExceeded) {
+		if err := f.SettleIn(ctx, epoch, n); errors.Is(err, context.DeadlineExceeded) {
 			r.session.Note("the servers could not note yet that these messages were received; the next parley read does it")
 		}
 	}
@@ -298,7 +298,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 	if err := r.Inbox.Store(events[stored:], ack.N, r.Feed.Anchor()); err != nil {
 		return nil, err
 	}
-	r.Feed.Ack(ack.N, listMarks(marks)...)
+	r.Feed.AckIn(r.Inbox.CurrentEpoch(), ack.N, listMarks(marks)...)
 	return events, nil
 }
 
@@ -465,7 +465,7 @@ func (r *Reader) Receive(ctx context.Context) error {
 			return nil
 		}
 		inTime, cancel := context.WithTimeout(ctx, r.session.Settings.Timeout)
-		err := r.Feed.Settle(inTime, r.Inbox.Cursor)
+		err := r.Feed.SettleIn(inTime, r.Inbox.CurrentEpoch(), r.Inbox.Cursor)
 		cancel()
 		if err != nil {
 			return ctx.Err() // what has come can be shown

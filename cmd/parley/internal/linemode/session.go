@@ -205,12 +205,12 @@ func (m *shell) comeBack(late bool) error {
 // awaitHeldBack makes the rest of a long absence part of what comeBack counts. Rooms stop writing into a long queue, and
 // catch up only when the cluster knows that it is short again.
 func (m *shell) awaitHeldBack() {
-	link, feed, end := m.Link, m.reader.Feed, m.reader.Inbox.Cursor
+	link, feed, epoch, end := m.Link, m.reader.Feed, m.reader.Inbox.CurrentEpoch(), m.reader.Inbox.Cursor
 	m.away, m.heldBack = math.MaxUint64, false
 	ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(missedWithin))
 	go func() {
 		defer cancel()
-		if feed.Settle(ctx, end) == nil {
+		if feed.SettleIn(ctx, epoch, end) == nil {
 			if me, err := link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Identity != nil {
 				end = max(end, me.Identity.Cursor+me.Identity.Queued)
 			}
