@@ -50,7 +50,9 @@ func (w *World) addPast(f *result.Failure) {
 	}
 	past := w.snapshotsInstalled(f.Text)
 	if isAboutChat(f.Checker) {
-		related = slices.DeleteFunc(w.model().History(f.Checker, f.Text), func(n uint64) bool { return slices.Contains(named, n) })
+		related = slices.DeleteFunc(w.model().History(f.Checker, f.Text), func(n uint64) bool {
+			return slices.Contains(named, n) || n > uint64(len(w.Checks.Log))
+		})
 		room := pastLines - min(9, strings.Count(f.Text, "\n")) - len(named) - len(past)
 		related = slices.Sorted(slices.Values(related[:min(len(related), room)]))
 	}
