@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
@@ -117,10 +118,18 @@ func (w window) gone(text string) {
 	w.until("the screen lacks "+text, func(screen string) bool { return !strings.Contains(screen, text) })
 }
 
-func (w window) signal(s syscall.Signal) {
+func (w window) pid() int {
 	pid, err := strconv.Atoi(strings.TrimSpace(w.read("pid")))
 	ok(w.T, err)
-	ok(w.T, syscall.Kill(pid, s))
+	return pid
+}
+
+func (w window) signal(s syscall.Signal) { ok(w.T, syscall.Kill(w.pid(), s)) }
+
+// hangUp repeats the signal until the program has ended, because closing a window sends it more than once.
+func (w window) hangUp() {
+	pid := w.pid()
+	realnettest.Until(w, "it has ended", func() bool { return syscall.Kill(pid, syscall.SIGHUP) != nil })
 }
 
 // isRestored wants the shell's screen, cursor, mouse and line discipline back.
@@ -168,12 +177,15 @@ func TestTUIThroughKills(t *testing.T) {
 	w.line("clear; ./tui")
 	w.gone("ended-137")
 	w.see("1 pending")
+	w.see("Message bob")
+	w.line("text-5")
+	w.see("2 pending")
 	ok(t, first.Node.Start())
 	w.see("ada on n")
 	w.see("text-3")
 	w.gone("pending")
 	history := w.as("bob", "history", "ada")
-	for _, text := range []string{"text-1", "text-2", "text-3", "text-4"} {
+	for _, text := range []string{"text-1", "text-2", "text-3", "text-4", "text-5"} {
 		w.until(text+" stands once in "+history, func(screen string) bool {
 			return strings.Count(screen, text) == 1 && strings.Count(history, text) == 1
 		})
@@ -187,6 +199,7 @@ func TestTUIInTmux(t *testing.T) {
 	w.line("./tui")
 	w.see("No messages yet")
 	w.worksWithMessages()
+	w.followsMouseAndFocus()
 	w.ringsUnlessMuted()
 	w.line(`\create #ops`)
 	w.see("Message #ops")
@@ -202,6 +215,8 @@ func TestTUIInTmux(t *testing.T) {
 	w.isRestored()
 	w.line("fg")
 	w.see("Message #ops")
+	w.press("half a thought")
+	w.see("half a thought")
 	w.signal(syscall.SIGTERM)
 	w.isRestored()
 	w.line("NO_COLOR=1 ./tui; echo ended-$?")
@@ -209,11 +224,20 @@ func TestTUIInTmux(t *testing.T) {
 	if screen := w.tmux("capture-pane", "-pe"); regexp.MustCompile(`[\[;]3[0-8][;m]`).MatchString(screen) {
 		t.Errorf("colours in spite of NO_COLOR: %q", screen)
 	}
+	w.press("C-k", "ops", "Enter")
+	w.see("half a thought")
 	w.press("C-q")
 	w.see("ended-0")
 	w.isRestored()
 	w.line("./tui")
 	w.see("Message bob")
+	w.press("last words")
+	w.see("last words")
+	w.hangUp()
+	w.isRestored()
+	w.line("./tui")
+	w.see("last words")
+	w.press("C-u")
 	w.line(`\logout`)
 	w.see(render.LogoutDone)
 	w.isRestored()
@@ -249,11 +273,38 @@ func (w window) worksWithMessages() {
 	w.press("C-k", "bob", "Enter")
 }
 
+// followsMouseAndFocus types what a terminal sends for them.
+func (w window) followsMouseAndFocus() {
+	const clickOnFirstRow, focusOut, focusIn = "\x1b[<0;3;1M\x1b[<0;3;1m", "\x1b[O", "\x1b[I"
+	unread := regexp.MustCompile(`(?m)^ bob +1 │`).MatchString
+	w.press("-l", focusOut+clickOnFirstRow)
+	w.see("Nobody has mentioned you")
+	w.press("C-c")
+	w.see("Message bob")
+	w.as("bob", "send", "ada", "unseen")
+	w.see("unseen")
+	w.until("it is unread", unread)
+	w.press("-l", focusIn)
+	w.until("it is read", func(screen string) bool { return !unread(screen) })
+}
+
 func (w window) ringsUnlessMuted() {
 	bells := func() int { return strings.Count(w.read("raw"), "\a") - strings.Count(w.read("raw"), "\x1b]") }
 	before := bells()
 	w.as("bob", "send", "ada", "loud")
 	w.until("the bell rings", func(string) bool { return bells() == before+1 })
+	now := time.Now().UTC()
+	w.as("ada", "quiet", now.Add(-time.Hour).Format("15:04-")+now.Add(time.Hour).Format("15:04"), "UTC")
+	w.see("notifications paused")
+	for _, text := range []string{"night-1", "night-2"} {
+		w.as("bob", "send", "ada", text)
+		w.see(text)
+	}
+	if bells() != before+1 {
+		w.Fatal("the bell has rung in quiet hours")
+	}
+	w.as("ada", "quiet", "off")
+	w.gone("notifications paused")
 	w.line(`\mute`)
 	w.see("bob  muted")
 	for _, text := range []string{"quiet-1", "quiet-2"} {

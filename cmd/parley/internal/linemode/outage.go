@@ -53,6 +53,7 @@ func (m *shell) learnNames() {
 
 func (m *shell) askNames(link app.Link) {
 	go func() {
+		defer m.forwardPanic()
 		names := map[string]string{}
 		for _, s := range link.Status(m.ctx) {
 			if s.Err == nil {

@@ -45,6 +45,7 @@ func (m *shell) markShown() <-chan struct{} {
 	m.dialogue.seen, m.dialogue.seenInThreads, m.marked = nil, nil, done
 	go func() {
 		defer close(done)
+		defer m.forwardPanic()
 		if before != nil {
 			<-before
 		}

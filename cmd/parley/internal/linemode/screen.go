@@ -294,6 +294,7 @@ func (s *Screen) heard(n client.Note, text string) {
 // a lone server answers some requests. It ends with the link at the latest.
 func (s *Screen) awaitMajority() {
 	m, link := s.shell, s.Session.Link
+	defer m.forwardPanic()
 	for {
 		reply, err := link.Ask(m.ctx, replica.Whoami{}, false)
 		if reply.Identity != nil {
@@ -317,10 +318,14 @@ func (s *Screen) restored() {
 	s.tell(Restored{})
 }
 
-// forwardPanic is deferred by a goroutine of the shell. It panics again on the one that gives the terminal back.
-func (s *Screen) forwardPanic() {
+// forwardPanic is deferred by the shell's goroutines. Behind a screen, it panics again on the one that gives the
+// terminal back.
+func (m *shell) forwardPanic() {
+	if m.screen == nil {
+		return
+	}
 	if cause := recover(); cause != nil {
 		stack := debug.Stack()
-		s.shell.tasks.post(func() { panic(fmt.Sprintf("%v\n\n%s", cause, stack)) })
+		m.tasks.post(func() { panic(fmt.Sprintf("%v\n\n%s", cause, stack)) })
 	}
 }

@@ -101,6 +101,7 @@ func (m *shell) attach() {
 	}
 	m.using++
 	opening.Go(func() {
+		defer m.forwardPanic()
 		end := uint64(0)
 		if !terminal {
 			end, _ = m.Session.FeedEnd(ctx)
@@ -328,6 +329,7 @@ func (m *shell) restored() {
 	clear(m.dialogue.sent.acked)
 	if link := m.Link; link != nil {
 		go func() {
+			defer m.forwardPanic()
 			lines := m.RestoreNews(link)
 			m.tasks.post(func() {
 				for _, line := range lines {

@@ -403,9 +403,7 @@ func (m *shell) say(a say) error {
 func (m *shell) later(do func(context.Context) input) {
 	m.using++
 	go func() {
-		if m.screen != nil {
-			defer m.screen.forwardPanic()
-		}
+		defer m.forwardPanic()
 		in := do(m.ctx)
 		m.tasks.post(func() {
 			m.step(in)

@@ -31,6 +31,7 @@ import (
 //	uploads   the files of messages that have a key
 //	audited   the epoch in which the receipts were compared last
 //	erased    how far the copies of erased messages are dropped
+//	tui.*     the drafts of parley tui, and the names of its conversations
 //	notify    how line mode tells of new messages
 type Profile struct {
 	dirs   Dirs

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
 )
@@ -29,7 +30,7 @@ type backend interface {
 	IsVerb(word string) bool
 	runEditor(text string, done func(string, error) tea.Msg) tea.Cmd
 
-	// These wait for a server, so the model calls them only through ask.
+	// These wait for a server or the disk, so the model calls them only through ask.
 	Complete(conversation, line string) []string
 	overview(stale) (overview, error)
 	summary(name string) (chat.Summary, error)
@@ -41,6 +42,7 @@ type backend interface {
 	react(in string, seq uint64, emoji string, remove bool) error
 	markRead(event.ReadMarks, event.ThreadMarks) error
 	typing(replica.Typing) error
+	save([]profile.SavedPlace) error
 }
 
 // Jobs are the jobs of the verbs that have keys here.
@@ -53,6 +55,7 @@ type Jobs struct {
 // servers is the real backend.
 type servers struct {
 	*linemode.Screen
+	*placeFile
 	ctx  context.Context
 	jobs Jobs
 }

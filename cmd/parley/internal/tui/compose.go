@@ -137,6 +137,7 @@ func (m *model) send(p *pane, text string) {
 	}
 	m.outgoing = append(m.outgoing, &outgoing{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
 	*d, m.output, m.typedAt, p.hasNew = draft{}, output{}, time.Time{}, false
+	m.saving.due = true
 	p.toEnd()
 }
 

@@ -16,9 +16,10 @@ import (
 // conversation keeps its identity through a rename, and from before its first message, when it has no id yet.
 type conversation struct {
 	chat.Summary
-	label    string // its name for people, safe
-	namesake int64  // see cluster.Person
-	agreed   bool   // the person has agreed to write to that namesake
+	label    string   // its name for people, safe
+	namesake int64    // see cluster.Person
+	agreed   bool     // the person has agreed to write to that namesake
+	savedAs  chat.UID // its recipient in the last run; 0 once the servers have sent the list
 }
 
 // unread leaves out replies, which people find in their threads.
@@ -27,9 +28,9 @@ func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.Unrea
 // recipient is chat.Send.ToUID.
 func (c *conversation) recipient() chat.UID {
 	if format.HasMembers(c.Name) {
-		return chat.UID(c.ID)
+		return cmp.Or(chat.UID(c.ID), c.savedAs)
 	}
-	return c.Partner
+	return cmp.Or(c.Partner, c.savedAs)
 }
 
 // conversationList is the account's conversations, as the servers last described them.
@@ -94,12 +95,20 @@ func (m *model) takeOverview(due stale, o overview) {
 		}
 	}
 	m.merge(o.conversations...)
-	if !l.loaded && m.main.in.Name == "" {
-		m.main.failure = nil
-		m.openFirst()
+	if l.loaded {
+		return
 	}
-	l.loaded = true
+	l.loaded, m.main.failure = true, nil
+	m.dropUnlisted()
+	if m.main.in.Name == "" {
+		m.openFirst()
+	} else {
+		m.open(m.main.in) // only now is it known what is unread
+	}
 }
+
+// startsOffline reports whether the first list is not to be expected soon.
+func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Trouble != "" }
 
 // merge puts summaries into the list, and returns the conversation of the last.
 func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
@@ -119,8 +128,12 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 			m.inPanes(c.ID, (*pane).reload)
 		}
 	}
-	slices.SortStableFunc(l.all, func(a, b *conversation) int { return strings.Compare(a.label, b.label) })
+	l.sort()
 	return c
+}
+
+func (l *conversationList) sort() {
+	slices.SortStableFunc(l.all, func(a, b *conversation) int { return strings.Compare(a.label, b.label) })
 }
 
 func (m *model) label(name string) string {
@@ -130,7 +143,7 @@ func (m *model) label(name string) string {
 // shown lists the conversations of the sidebar.
 func (m *model) shown() []*conversation {
 	return slices.DeleteFunc(slices.Clone(m.list.all), func(c *conversation) bool {
-		return c != m.main.in && (!c.Member || c.Archived && c.unread() == 0)
+		return c != m.main.in && (!c.Member || c.Archived && c.unread() == 0) && !m.hasDraft(c)
 	})
 }
 
@@ -181,15 +194,28 @@ func (m *model) open(c *conversation) {
 	p.enter(read, c.unread() > 0 && read < c.Last)
 }
 
+// findNamed returns the account's conversation of that name, or nil.
+func (m *model) findNamed(name string) *conversation {
+	name = format.WholeGroup(name, m.paint.Me)
+	for _, c := range m.list.all {
+		if c.Member && format.SameName(c.FullName(), name) {
+			return c
+		}
+	}
+	return nil
+}
+
 // openNamed calls open with the conversation of that name. If a server must be asked, a dialog takes the keys
 // meanwhile, so that nothing is typed into the conversation that is being left.
 func (m *model) openNamed(name string, open func(*conversation)) {
 	name = format.WholeGroup(name, m.paint.Me)
-	for _, c := range m.list.all {
-		if c.Member && format.SameName(c.FullName(), name) {
-			open(c)
-			return
-		}
+	if c := m.findNamed(name); c != nil {
+		open(c)
+		return
+	}
+	if m.startsOffline() && cluster.CheckRecipient(name) == nil { // the servers judge the name with the message
+		open(m.merge(chat.Summary{Name: name, Member: true}))
+		return
 	}
 	waiting := &dialog{title: "Opening " + m.label(name) + "…"}
 	m.push(waiting)

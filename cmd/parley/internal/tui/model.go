@@ -34,6 +34,7 @@ type model struct {
 	recent []*pane // of conversations, the last visited first. They follow the feed
 
 	drafts     map[place]*draft
+	saving     saving
 	outgoing   []*outgoing
 	completion completion
 	typists    []typist
@@ -132,6 +133,9 @@ func (m *model) fromBackend(msg tea.Msg) {
 		m.printed(msg)
 	case linemode.State:
 		m.state = msg
+		if m.startsOffline() && m.main.in.Name == "" && m.dialog() == nil {
+			m.openFirst()
+		}
 	case linemode.Alert:
 		m.cmds = append(m.cmds, tea.Raw(string(msg)))
 	case linemode.Attached:
@@ -143,7 +147,7 @@ func (m *model) fromBackend(msg tea.Msg) {
 }
 
 func (m *model) tick(now time.Time) {
-	m.now = now
+	m.now, m.saving.due = now, true
 	m.list.requests.begun, m.marks.requests.begun = 0, 0
 	m.typists = slices.DeleteFunc(m.typists, func(t typist) bool { return now.After(t.until) })
 	if m.output.brief && now.Sub(m.output.since) > briefLasts {
@@ -161,6 +165,7 @@ func (m *model) settle() {
 	m.sendMarks()
 	m.refreshList()
 	m.suggest()
+	m.save()
 }
 
 // throttle lets one request run at a time, and only a few in a second, however busy the rooms are.
@@ -183,13 +188,7 @@ func (t *throttle) begin() bool {
 // leave asks first if something would be lost.
 func (m *model) leave() {
 	quit := func() { m.cmds = append(m.cmds, tea.Quit) }
-	drafts := 0
-	for _, d := range m.drafts {
-		if d.Text() != "" {
-			drafts++
-		}
-	}
-	switch {
+	switch drafts := m.unsaved(); {
 	case m.state.Transfer:
 		m.confirm("A file is on its way. Leave?", quit)
 	case drafts > 0:

@@ -55,7 +55,7 @@ const (
 func (m *model) layOutRows(p *pane) {
 	p.rows = p.rows[:0]
 	if text := m.beginning(p); text != "" {
-		for _, line := range m.ruler.wrap(m.beginning(p), p.width-2) {
+		for _, line := range m.ruler.wrap(text, p.width-2) {
 			p.rows = append(p.rows, row{text: faint(line)})
 		}
 	}
@@ -81,6 +81,10 @@ func (m *model) beginning(p *pane) string {
 		return safe.Text(problem.From(p.failure).Text)
 	case p.in.Name == "" && m.list.loaded:
 		return "Ctrl+K finds people and rooms."
+	case p.in.Name == "" && m.startsOffline():
+		return "Ctrl+K opens a conversation by its whole name, such as #general."
+	case !p.loaded && m.state.Trouble != "":
+		return "The messages come when the servers are back. You can write meanwhile."
 	case !p.loaded || p.hasOlder:
 		return "Loading…"
 	case len(p.notes) > 0:

@@ -8,7 +8,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -58,10 +61,24 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	if s.Painter().HasColours() {
 		colours = colorprofile.ANSI // the terminal's own palette suits its background, light or dark
 	}
-	m := newModel(servers{screen, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
-	t := newTerminal(m, screen.Leave, tea.WithInput(s.Stdin), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
+	file := &placeFile{profile: screen.Session.Profile}
+	m := newModel(servers{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
+	saved, err := s.Profile.SavedPlaces()
+	m.fail(err)
+	m.resume(saved)
+	// Closing a window sends two hangups, the shell's and the kernel's. The second must not end the process at once.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	var notSaved error
+	ended := func() {
+		notSaved = file.saveLast(m.toSave())
+		signal.Stop(hangups)
+		screen.Leave()
+	}
+	t := newTerminal(m, ended, tea.WithInput(s.Stdin), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
 	context.AfterFunc(ctx, t.quit) // the shell may be waiting for a server
 	err = screen.Run(t)
+	s.Warn("the last changes to drafts are lost", notSaved)
 	if errors.Is(t.err, tea.ErrProgramPanic) {
 		return &problem.Error{Exit: exit.Bug, Text: "the screen has crashed", Hint: "this is a bug; the outbox is kept"}
 	}

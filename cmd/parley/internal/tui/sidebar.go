@@ -14,7 +14,7 @@ import (
 // badge says what a conversation has: a draft, mentions, and unread messages.
 func (m *model) badge(c *conversation) string {
 	var parts []string
-	if d := m.drafts[place{in: c}]; d != nil && d.Text() != "" && c != m.main.in {
+	if m.hasDraft(c) && c != m.main.in {
 		parts = append(parts, faint("draft"))
 	}
 	if c.Mentions > 0 {

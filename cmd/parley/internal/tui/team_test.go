@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
 )
@@ -32,6 +33,8 @@ type team struct {
 	sent     []chat.Send
 	did      []string // the other commands
 	down     bool
+	saved    []profile.SavedPlace
+	diskErr  error
 }
 
 type fakeRoom struct {

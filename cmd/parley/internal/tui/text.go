@@ -2,7 +2,6 @@ package tui
 
 import (
 	"cmp"
-	"math"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -18,14 +17,21 @@ var (
 	boldStyle  = lipgloss.NewStyle().Bold(true)
 	faintStyle = lipgloss.NewStyle().Faint(true)
 
-	bold     = boldStyle.Render
-	faint    = faintStyle.Render
-	titled   = boldStyle.Reverse(true).Render
-	urgent   = boldStyle.Foreground(lipgloss.Red).Render
-	accent   = lipgloss.NewStyle().Foreground(lipgloss.Cyan).Render
-	good     = lipgloss.NewStyle().Foreground(lipgloss.Green).Render
-	reversed = lipgloss.NewStyle().Reverse(true).Render
+	bold     = painter(boldStyle)
+	faint    = painter(faintStyle)
+	titled   = painter(boldStyle.Reverse(true))
+	urgent   = painter(boldStyle.Foreground(lipgloss.Red))
+	accent   = painter(lipgloss.NewStyle().Foreground(lipgloss.Cyan))
+	good     = painter(lipgloss.NewStyle().Foreground(lipgloss.Green))
+	reversed = painter(lipgloss.NewStyle().Reverse(true))
 )
+
+// painter renders a style once, and puts its sequences around each line that it is given. Render would also measure
+// the line, and a frame has hundreds.
+func painter(style lipgloss.Style) func(line string) string {
+	on, off, _ := strings.Cut(style.Render("x"), "x")
+	return func(line string) string { return on + line + off }
+}
 
 const boldOn = "\x1b[1m"
 
@@ -56,10 +62,13 @@ func (r ruler) next(text string) (shown string, size, width int) {
 		return " ", 1, 1
 	case c < utf8.RuneSelf && (len(text) == 1 || text[1] < utf8.RuneSelf):
 		return text[:1], 1, 1
+	case strings.HasPrefix(text, "──"): // frames and dividers are much of a screen
+		return "─", len("─"), 1
 	}
 	character, width := ansi.FirstGraphemeCluster(text, r.method)
 	shown = character
 	if r.method == ansi.WcWidth {
+		character = firstJoined(character)
 		shown = plainEmoji(character)
 		width = r.method.StringWidth(shown)
 	}
@@ -69,8 +78,19 @@ func (r ruler) next(text string) (shown string, size, width int) {
 	return shown, len(character), width
 }
 
+// firstJoined splits an emoji that is joined from several, so that 👩‍💻 is shown as 👩💻.
+func firstJoined(character string) string {
+	_, rest, _ := strings.Cut(character, "\u200d")
+	first, _ := utf8.DecodeRuneInString(character)
+	second, _ := utf8.DecodeRuneInString(rest)
+	if unicode.Is(unicode.So, first) && unicode.Is(unicode.So, second) {
+		return character[:len(character)-len(rest)]
+	}
+	return character
+}
+
 // plainEmoji reduces an emoji of several code points to its first, and a flag to its letters. Terminals give ❤️ one
-// column or two, and 👩‍👧 two or four, but they agree about ❤ and 👩. Letters keep their marks.
+// column or two, and 👍🏽 two or four, but they agree about ❤ and 👍. Letters keep their marks.
 func plainEmoji(character string) string {
 	const flagA, flagZ = '\U0001F1E6', '\U0001F1FF'
 	first, size := utf8.DecodeRuneInString(character)
@@ -91,6 +111,7 @@ func plainEmoji(character string) string {
 // take gives as much of a text as fits, and its width.
 func (r ruler) take(text string, limit int) (shown string, width int, whole bool) {
 	var b strings.Builder
+	b.Grow(len(text))
 	for text != "" {
 		piece, size, w := r.next(text)
 		if width+w > limit {
@@ -102,8 +123,11 @@ func (r ruler) take(text string, limit int) (shown string, width int, whole bool
 	return b.String(), width, text == ""
 }
 
-func (r ruler) width(text string) int {
-	_, width, _ := r.take(text, math.MaxInt)
+func (r ruler) width(text string) (width int) {
+	for text != "" {
+		_, size, w := r.next(text)
+		text, width = text[size:], width+w
+	}
 	return width
 }
 
@@ -122,8 +146,12 @@ func (r ruler) cut(text string, limit int) string {
 
 // fit makes a text exactly so wide.
 func (r ruler) fit(text string, width int) string {
-	text = r.cut(text, width)
-	return text + strings.Repeat(" ", max(0, width-r.width(text)))
+	shown, used, whole := r.take(text, width)
+	if !whole {
+		shown = r.cut(text, width)
+		used = r.width(shown)
+	}
+	return shown + strings.Repeat(" ", max(0, width-used))
 }
 
 // spread puts two texts at the ends of a row. The left one gives way.
@@ -200,7 +228,7 @@ func openStyle(text string) string {
 const boxMargin = 2
 
 // box draws a frame around lines. Lip Gloss would measure them by whole characters, whatever the terminal does.
-func (r ruler) box(title string, lines []string, width int, paint func(...string) string) []string {
+func (r ruler) box(title string, lines []string, width int, paint func(string) string) []string {
 	b := lipgloss.RoundedBorder()
 	if title != "" {
 		title = " " + r.cut(title, width-6) + " "

@@ -1,0 +1,138 @@
+package tui
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"parley/cmd/parley/internal/profile"
+	"parley/core/chat"
+)
+
+// The profile keeps the drafts and the names of the conversations, so one can write before any server has answered.
+// It keeps no quote and no edit: those have the texts of messages, which may be erased meanwhile.
+
+// saving is how far the profile follows the model.
+type saving struct {
+	saved   []profile.SavedPlace
+	due     bool // set once a second, and by a send, so that its draft does not come back after a kill
+	running bool
+	failure error // of the last attempt
+}
+
+// resume begins with what an earlier run has saved.
+func (m *model) resume(saved []profile.SavedPlace) {
+	m.saving.saved = saved
+	named := map[string]*conversation{}
+	for _, s := range saved {
+		if named[s.Name] == nil {
+			summary := chat.Summary{Name: s.Name, Members: s.Members, Member: true}
+			named[s.Name] = &conversation{Summary: summary, label: m.label(s.Name), savedAs: s.Recipient}
+			m.list.all = append(m.list.all, named[s.Name])
+		}
+		if s.Draft != "" {
+			m.draftAt(place{named[s.Name], s.Root}).Set(s.Draft)
+		}
+	}
+	m.list.sort()
+	if m.first == "" || m.findNamed(m.first) != nil {
+		m.openFirst()
+	}
+}
+
+// dropUnlisted forgets the saved conversations that the servers do not have. A draft keeps one in sight.
+func (m *model) dropUnlisted() {
+	m.list.all = slices.DeleteFunc(m.list.all, func(c *conversation) bool {
+		return c.ID == 0 && c.savedAs != 0 && c != m.main.in && !m.hasDraft(c)
+	})
+	for _, c := range m.list.all {
+		c.savedAs = 0
+	}
+}
+
+func (m *model) hasDraft(c *conversation) bool {
+	d := m.drafts[place{in: c}]
+	return d != nil && d.Text() != ""
+}
+
+func (at place) saved(draft string) profile.SavedPlace {
+	c := at.in
+	return profile.SavedPlace{Name: c.Name, Recipient: c.recipient(), Members: c.Members, Root: at.root, Draft: draft}
+}
+
+// toSave lists the conversations, and then the drafts.
+func (m *model) toSave() (list []profile.SavedPlace) {
+	for _, c := range m.list.all {
+		if c.Member && !c.Archived && (c.ID != 0 || c.savedAs != 0) {
+			list = append(list, place{in: c}.saved(""))
+		}
+	}
+	firstDraft := len(list)
+	for at, d := range m.drafts {
+		text := d.Text()
+		if d.editing {
+			text = d.before
+		}
+		if text != "" && at.in.Name != "" {
+			list = append(list, at.saved(text))
+		}
+	}
+	slices.SortFunc(list[firstDraft:], func(a, b profile.SavedPlace) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Root, b.Root))
+	})
+	return list
+}
+
+func (m *model) save() {
+	s := &m.saving
+	if !s.due || s.running {
+		return
+	}
+	s.due = false
+	list := m.toSave()
+	if slices.Equal(list, s.saved) {
+		return
+	}
+	s.running = true
+	m.do(func() error { return m.backend.save(list) }, func(err error) {
+		if err == nil {
+			s.saved = list
+		} else if s.failure == nil {
+			m.fail(err)
+		}
+		s.running, s.failure = false, err
+	})
+}
+
+// unsaved counts the texts that leaving would lose.
+func (m *model) unsaved() (n int) {
+	for at, d := range m.drafts {
+		if d.Text() != "" && (d.editing || at.in.Name == "" || m.saving.failure != nil) {
+			n++
+		}
+	}
+	return n
+}
+
+// placeFile writes to the profile. Bubble Tea does not wait for its commands, so one may come after the last write.
+type placeFile struct {
+	profile *profile.Profile
+	mu      sync.Mutex
+	closed  bool
+}
+
+func (f *placeFile) save(list []profile.SavedPlace) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.closed {
+		return nil
+	}
+	return f.profile.SavePlaces(list)
+}
+
+func (f *placeFile) saveLast(list []profile.SavedPlace) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.closed = true
+	return f.profile.SavePlaces(list)
+}
