@@ -243,3 +243,12 @@ func TestConversationFollowsBesideThread(t *testing.T) {
 	w.tell()
 	w.sees("line 21.", 1)
 }
+
+// A dialog can cover all rows of a conversation that has more to load.
+func TestScrollingBehindAFullDialog(t *testing.T) {
+	w := sampleTeam(t).start(80, 10)
+	w.press("end ^k")
+	w.m.main.in.Last++
+	w.update(tea.MouseWheelMsg{X: 40, Button: tea.MouseWheelDown})
+	w.sees("Go to", 1)
+}

@@ -24,7 +24,8 @@ func (p *pane) scrollTo(offset int) {
 	case p.offset == p.lastOffset() && !p.hasNewer():
 		p.top, p.arrivedAt = position{}, p.through
 	default:
-		seq := min(max(p.rows[p.offset].seq, p.messages[0].Seq), p.messages[len(p.messages)-1].Seq)
+		first := p.rows[min(p.offset, len(p.rows)-1)] // a dialog may leave no row in view
+		seq := min(max(first.seq, p.messages[0].Seq), p.messages[len(p.messages)-1].Seq)
 		p.top = position{seq, p.offset - p.rowOf(seq)}
 	}
 }
