@@ -253,16 +253,17 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	}
 }
 
-// importActivities gives the last message its reactions and its pin, and counts it for its thread. Those who wrote there and live follow
-// the thread from its last reply on.
+// importActivities gives the last message its reactions and its pin, and counts it for its thread. From the last reply on, the
+// living authors of the root, of that reply and of the kept ones before it follow the thread.
 func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
 	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
 	m.importReactions(own, c.Reactions)
 	subjects := []*subject{own}
 	if c.Root != 0 {
 		root := &subject{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
+		kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 		root.replies = append(slices.Clip(root.replies), own.msg)
-		for _, msg := range when(c.EndsThread, append([]*Message{root.msg}, root.replies...)) {
+		for _, msg := range when(c.EndsThread, append([]*Message{root.msg, own.msg}, kept...)) {
 			if a := m.Account(msg.Author); a != nil && a.Lives() {
 				root.follow(a, c.Seq)
 			}
