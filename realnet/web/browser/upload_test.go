@@ -262,7 +262,7 @@ func TestRefusedFiles(t *testing.T) {
 	full := answer(http.StatusInsufficientStorage, `{"code":"E_NO_SPACE"}`)
 	answers(full, full)
 	room.choose(small)
-	ada.sees(".problems", "Ask an operator for more disk space")
+	ada.sees(".problems", "Ask an administrator to free disk space")
 	answers(slices.Repeat(answer(http.StatusFailedDependency, `{"code":"E_BUCKET","why":"access denied"}`), 2))
 	ada.click("Try again")
 	ada.sees(".problems", "does not work (access denied)")
