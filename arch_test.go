@@ -224,7 +224,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
-	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem render safe textinput") +
+	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem profile render safe textinput") +
 		"core/chat core/replica internal/accountname", modules: "charm.land github.com/charmbracelet"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode localfile problem profile render safe textinput tui") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/accountname internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
