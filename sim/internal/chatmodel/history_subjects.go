@@ -57,7 +57,7 @@ func (s *subjects) add(weight int, list ...thing) {
 
 // addTopics takes the words of a text in the singular.
 func (s *subjects) addTopics(weight int, text string) {
-	for _, word := range strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
+	for _, word := range strings.FieldsFunc(lower(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
 		if word != "max" {
 			s.add(weight, topic(strings.TrimSuffix(word, "s")))
 		}
@@ -159,7 +159,7 @@ func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list 
 		return []thing{first(by.directs, func(v *Conversation) bool { return v.Partner(by) == other })}
 	}
 	for _, v := range when(chat.IsRoom(name), m.conversations) {
-		if slices.ContainsFunc(v.name, func(had version[string]) bool { return strings.EqualFold(had.value, name) }) {
+		if slices.ContainsFunc(v.name, func(had version[string]) bool { return lower(had.value) == lower(name) }) {
 			list = append(list, v)
 		}
 	}
@@ -253,7 +253,7 @@ func (s *subjects) addOfEntry(entry subjects) {
 func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
 	for _, word := range words {
 		s.add(named, m.conversationsCalled(word, nil, Now)...)
-		for _, a := range filter(m.accounts, func(a *Account) bool { return strings.EqualFold(a.Name, word) }) {
+		for _, a := range filter(m.accounts, func(a *Account) bool { return lower(a.Name) == lower(word) }) {
 			s.add(cmp.Or(when(a.Lives(), named), aside), a)
 		}
 	}
