@@ -70,7 +70,7 @@ func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*r
 
 // Summary says how one conversation stands.
 func (s *Session) Summary(ctx context.Context, name string) (chat.Summary, error) {
-	if err := CheckConversation(name); err != nil {
+	if err := s.CheckAddress(ctx, name); err != nil {
 		return chat.Summary{}, err
 	}
 	l, err := s.Listing(ctx, replica.ListConversations{Only: chat.ParseWhere(name)}, name)

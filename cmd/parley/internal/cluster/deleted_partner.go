@@ -26,6 +26,31 @@ func parsePartner(typed string) chat.Where {
 	return chat.Where{Name: strings.TrimSuffix(typed, deletedMark)}
 }
 
+// conversationsWithDeleted lists the conversations with deleted accounts that a result of parsePartner can mean.
+func (s *Session) conversationsWithDeleted(ctx context.Context, meant chat.Where) (ids []chat.ConversationID, _ error) {
+	all, err := s.Conversations(ctx)
+	for _, c := range all {
+		if format.SameName(c.Name, meant.Name+deletedMark) && (meant.ID == 0 || meant.ID == c.ID) {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids, err
+}
+
+// CheckAddress is CheckConversation, but takes "lea (deleted)" or lea:57 only if there is such a conversation.
+// Otherwise these are bad names, whose exit code scripts rely on.
+func (s *Session) CheckAddress(ctx context.Context, typed string) error {
+	refusal, meant := CheckRecipient(typed), parsePartner(typed)
+	if refusal == nil || !format.ValidName(meant.Name) {
+		return refusal
+	}
+	ids, err := s.conversationsWithDeleted(ctx, meant)
+	if err != nil || len(ids) > 0 {
+		return err
+	}
+	return refusal
+}
+
 // deletedPartner finds the conversation that was meant, if err is that refusal. Otherwise it returns 0 and err, with
 // the addresses if several deleted accounts had the name.
 func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (chat.ConversationID, error) {
@@ -33,19 +58,16 @@ func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (
 	if !format.ValidName(meant.Name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return 0, err
 	}
-	all, _ := s.Conversations(ctx) // without an answer, the refusal stays as it is
-	var id chat.ConversationID
-	var addresses []string
-	for _, c := range all {
-		if format.SameName(c.Name, meant.Name+deletedMark) && (meant.ID == 0 || meant.ID == c.ID) {
-			id, addresses = c.ID, append(addresses, fmt.Sprintf("%s:%d", meant.Name, c.ID))
-		}
-	}
-	switch len(addresses) {
+	ids, _ := s.conversationsWithDeleted(ctx, meant) // without an answer, the refusal stays as it is
+	switch len(ids) {
 	case 0:
 		return 0, err
 	case 1:
-		return id, nil
+		return ids[0], nil
+	}
+	var addresses []string
+	for _, id := range ids {
+		addresses = append(addresses, fmt.Sprintf("%s:%d", meant.Name, id))
 	}
 	p := problem.From(err)
 	p.Text = fmt.Sprintf("several deleted accounts were called %s", meant.Name)

@@ -104,6 +104,9 @@ func typedDownload(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 // download saves the chosen files of a message. A lost one does not keep the others from being saved.
 func download(m messageRef, choices []string, output string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		if err := s.CheckAddress(ctx, m.name); err != nil {
+			return r, err
+		}
 		e, err := messageWithFiles(ctx, s, m)
 		if err != nil {
 			return r, err
@@ -260,7 +263,7 @@ func typedFiles(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func messagesWithFiles(ctx context.Context, s *cluster.Session, name string, limit int) ([]event.Event, error) {
-	if err := cluster.CheckConversation(name); err != nil {
+	if err := s.CheckAddress(ctx, name); err != nil {
 		return nil, err
 	}
 	return s.ListMessages(ctx, replica.ListMessages{Kind: replica.Files, In: chat.ParseWhere(s.WholeName(name))}, limit, nil)

@@ -146,7 +146,7 @@ func isRefusal(p *problem.Error) bool {
 // revise edits a message, or takes it back if body is empty.
 func revise(m messageRef, body string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		if err := cluster.CheckConversation(m.name); err != nil {
+		if err := s.CheckAddress(ctx, m.name); err != nil {
 			return cluster.JobResult{}, err
 		}
 		name, seq := s.WholeName(m.name), m.seq

@@ -27,13 +27,26 @@ func parseMessage(list []string) (messageRef, error) {
 	return messageRef{name: name, seq: seq}, cmp.Or(cluster.CheckConversation(name), err)
 }
 
+// ifAddress runs a job only if Session.CheckAddress takes the name.
+func ifAddress(name string, job cluster.Job) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		if err := s.CheckAddress(ctx, name); err != nil {
+			return cluster.JobResult{}, err
+		}
+		return job(ctx, s)
+	}
+}
+
 // find gives the conversation and the number. It asks the servers only for the last message.
 func (m messageRef) find(ctx context.Context, s *cluster.Session) (chat.Where, uint64, error) {
 	name := s.WholeName(m.name)
 	in := chat.ParseWhere(name)
+	if err := s.CheckAddress(ctx, name); err != nil {
+		return in, 0, err
+	}
 	switch {
 	case m.seq != cluster.LastMessage:
-		return in, m.seq, cluster.CheckConversation(name)
+		return in, m.seq, nil
 	case m.root != 0:
 		t, err := s.Thread(ctx, replica.History{With: name, Root: m.root, Latest: true}, 1)
 		if err != nil {

@@ -154,7 +154,7 @@ func report(m messageRef, reason string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		name := s.WholeName(m.name)
 		cmd := chat.ReportMessage{In: chat.ParseWhere(name), Seq: m.seq, Reason: reason}
-		if err := cluster.CheckConversation(name); err != nil {
+		if err := s.CheckAddress(ctx, name); err != nil {
 			return r, err
 		}
 		if m.seq == cluster.LastMessage {

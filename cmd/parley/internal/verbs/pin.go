@@ -73,7 +73,7 @@ func typedPins(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 func listPins(name string, limit int) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		if err := cluster.CheckConversation(name); err != nil {
+		if err := s.CheckAddress(ctx, name); err != nil {
 			return r, err
 		}
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.Pins, In: chat.ParseWhere(name)}, limit, nil)

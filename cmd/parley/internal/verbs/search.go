@@ -87,6 +87,9 @@ func parseSearch(text, in, me string) (replica.Search, error) {
 func search(text, in string, limit int) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		q, err := parseSearch(text, in, s.Profile.Device.Account)
+		if err == nil && q.In != "" {
+			err = s.CheckAddress(ctx, q.In)
+		}
 		if err != nil {
 			return r, err
 		}

@@ -64,7 +64,7 @@ func markCommand(mark func(string, uint64) cluster.Job) func(*app.App) *cobra.Co
 				if err := cmp.Or(cluster.CheckConversation(name), err); err != nil {
 					return err
 				}
-				return runSingle(cmd.Context(), a, mark(name, seq))
+				return runSingle(cmd.Context(), a, ifAddress(name, mark(name, seq)))
 			},
 		}
 	}
