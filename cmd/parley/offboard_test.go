@@ -82,7 +82,7 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 	p.prints("bob", 0, "download ada 1 --output -", "^signed")
 	for _, line := range []string{
 		"download ada:1 1", "react ada:1 1 +1", "files ada:1", "pins ada:1", "edit ada:1 1 x", "report ada:1 1 rude",
-		"unread ada:1", "mark read ada:1", "search contract --in ada:1",
+		"unread ada:1", "mark read ada:1", "remove ada:1 1", "search contract --in ada:1",
 	} {
 		p.prints("bob", exit.Data, line, "is not a name")
 	}

@@ -69,6 +69,9 @@ func typedRemove(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 
 func planRemoval(m messageRef) cluster.Planner {
 	return func(ctx context.Context, s *cluster.Session) (_ cluster.Plan, err error) {
+		if err := s.CheckAddress(ctx, m.name); err != nil {
+			return cluster.Plan{}, err
+		}
 		var e event.Event
 		if m.seq == cluster.LastMessage { // also one that has lost its text: a second run must not remove another
 			e, err = s.LastOf(ctx, m.name, m.root, "to remove", func(*event.Event) bool { return true })
