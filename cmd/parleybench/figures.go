@@ -14,7 +14,8 @@ import (
 	"parley/cmd/parleybench/gauge"
 )
 
-// figure is a table for a page, and the runs that make it. A curve is also plotted. A table on files, notifications, erasure, imports or people has one run.
+// figure is a table for a page, and the runs that make it. A curve is also plotted.
+// A table on files, notifications, erasure, imports or people has one run.
 type figure struct {
 	name string
 	runs []string

@@ -277,7 +277,8 @@ func (d *workday) measure(ctx context.Context, own *cluster) (row string, err er
 		memory = max(memory, p.memory())
 	}
 	return fmt.Sprintf("%s | %.0f | %s | %s ms | %s ms | %d | %.2f | %.2f | %.0f µs | %.0f MB | %s",
-		gauge.Thousands(float64(len(d.people))), s.Messages, gauge.Thousands(s.Deliveries), gauge.Digits(s.Latency.P50), gauge.Digits(s.Latency.P99),
+		gauge.Thousands(float64(len(d.people))), s.Messages, gauge.Thousands(s.Deliveries),
+		gauge.Digits(s.Latency.P50), gauge.Digits(s.Latency.P99),
 		s.Missing, s.ServerCores, s.LoadCores, s.ServerCores*1e6/s.Deliveries, memory, outage), err
 }
 
@@ -286,7 +287,7 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 	if d.o.noKill {
 		return "– | – | –", nil
 	}
-	r, err := d.suffer(ctx, own, faultNamed("kill"), schedule{during: min(afterKill, d.o.duration)})
+	r, err := d.runRound(ctx, own, faultNamed("kill"), schedule{during: min(afterKill, d.o.duration)})
 	back, p99 := fmt.Sprintf("%.1f s", max(r.Visible, r.Hidden)), gauge.Digits(r.OthersP99)+" ms"
 	if r.Away > 0 {
 		back = fmt.Sprintf("%.0f are not", r.Away)

@@ -84,8 +84,8 @@ func useFaultDefaults(f *flag.FlagSet, typed []string) error {
 	return f.Parse(append(strings.Fields(faultDefaults), typed...))
 }
 
-// sufferAll tells the result of each round as it ends.
-func (d *workday) sufferAll(ctx context.Context, own *cluster, tell func(faultResult)) error {
+// runRounds tells the result of each round as it ends.
+func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultResult)) error {
 	d.startHabits(ctx)
 	warmup := d.bench(own)
 	warmup.Warmup, warmup.Duration = 0, d.o.warmup
@@ -99,7 +99,7 @@ func (d *workday) sufferAll(ctx context.Context, own *cluster, tell func(faultRe
 			if err != nil {
 				return fmt.Errorf("prepare for %s: %w", f.name, err)
 			}
-			result, err := d.suffer(ctx, own, f, schedule{before, leastReturn, d.o.duration})
+			result, err := d.runRound(ctx, own, f, schedule{before, leastReturn, d.o.duration})
 			if err != nil {
 				return fmt.Errorf("%s: %w", f.name, err)
 			}
@@ -118,14 +118,14 @@ func (d *workday) prepareFor(ctx context.Context, own *cluster, f fault) (before
 		return d.o.settle, d.spread(ctx)
 	}
 	if d.down == nil {
-		if _, err := d.suffer(ctx, own, faultNamed("kill"), schedule{}); err != nil {
+		if _, err := d.runRound(ctx, own, faultNamed("kill"), schedule{}); err != nil {
 			return 0, err
 		}
 	}
 	return max(d.o.settle, d.round.Load().overAt()+calmAfter-clock()), nil
 }
 
-// bringBack starts the server that is down, and waits until it has caught up. One that is frozen loses its power first.
+// bringBack starts the server that is down, and waits until it has caught up. A frozen one is killed first.
 func (d *workday) bringBack(ctx context.Context, own *cluster) error {
 	p := d.down
 	if p == nil {
@@ -167,9 +167,9 @@ func (d *workday) find(ctx context.Context, own *cluster, role wire.Role) (place
 
 // schedule says how long people write in a round.
 type schedule struct {
-	before time.Duration // the fault
-	during time.Duration // the return, at least. It lasts until everybody is back and has all messages
-	after  time.Duration // that
+	before time.Duration // before the fault
+	during time.Duration // at least so long from the fault on, and until everybody is back and has all messages
+	after  time.Duration // after their return
 }
 
 // round counts the deliveries around one fault.
@@ -198,8 +198,8 @@ func (r *round) delivered(to *person, due time.Duration) {
 	}
 }
 
-// suffer does one round.
-func (d *workday) suffer(ctx context.Context, own *cluster, f fault, s schedule) (faultResult, error) {
+// runRound inflicts one fault while people write, and measures what they notice.
+func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedule) (faultResult, error) {
 	result := faultResult{People: len(d.people), Fault: f.name}
 	r := &round{hit: make([]bool, len(d.people)), others: gauge.NewLatencies(), after: gauge.NewLatencies()}
 	d.round.Store(r)
@@ -244,7 +244,7 @@ func (d *workday) keepWriting(ctx context.Context) (stop func()) {
 func (d *workday) strike(own *cluster, f fault, victim int) error {
 	r, now := d.round.Load(), clock()
 	for i, p := range d.people {
-		p.feed.takeAway(now)
+		p.feed.resetAbsence(now)
 		r.hit[i] = f.inflict != nil && p.feed.at() == victim
 		if r.hit[i] && f.sudden {
 			p.feed.lost(now)
@@ -270,7 +270,7 @@ func (d *workday) awaitReturn(ctx context.Context) time.Duration {
 	return at
 }
 
-// coresDuring is how many the servers and the load use together.
+// coresDuring returns how many cores the servers and the load use while do runs.
 func coresDuring(own *cluster, do func()) float64 {
 	used := func() float64 { return own.cpu() + gauge.CPU(os.Getpid()) }
 	before, begin := used(), clock()
@@ -281,7 +281,7 @@ func coresDuring(own *cluster, do func()) float64 {
 func (d *workday) countAbsences(result *faultResult) {
 	r, now := d.round.Load(), clock()
 	for i, p := range d.people {
-		away := p.feed.takeAway(now).Seconds()
+		away := p.feed.resetAbsence(now).Seconds()
 		if p.visible {
 			result.Visible = max(result.Visible, away)
 		} else {

@@ -67,7 +67,7 @@ func (s *sweep) printFaults(ctx context.Context, out io.Writer) (err error) {
 			printFaultRow(out, "", []faultResult{r}, median)
 		}
 		err = withWorkday(ctx, o, func(ctx context.Context, d *workday, own *cluster) error {
-			return d.sufferAll(ctx, own, tell)
+			return d.runRounds(ctx, own, tell)
 		})
 		for _, f := range faults {
 			if all := byFault[f.name]; len(all) > 1 {

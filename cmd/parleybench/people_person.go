@@ -88,8 +88,8 @@ func (p *presence) lost(now time.Duration) {
 	}
 }
 
-// takeAway gives the time without a feed since it was last called.
-func (p *presence) takeAway(now time.Duration) time.Duration {
+// resetAbsence returns the time without a feed since the last reset.
+func (p *presence) resetAbsence(now time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	away := p.away

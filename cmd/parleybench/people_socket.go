@@ -37,8 +37,8 @@ func awaitTurnToDial(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// get makes a request on a connection of its own.
-func get(ctx context.Context, url string, header http.Header, wantStatus int) (*pageSocket, error) {
+// dialSocket opens a WebSocket. It adds the fields of the handshake to header.
+func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocket, error) {
 	request, err := http.NewRequest("GET", url, nil)
 	if err != nil {
 		return nil, err
@@ -52,10 +52,14 @@ func get(ctx context.Context, url string, header http.Header, wantStatus int) (*
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	s := &pageSocket{conn, bufio.NewReaderSize(conn, 2<<10)}
+	header.Set("Connection", "Upgrade")
+	header.Set("Upgrade", "websocket")
+	header.Set("Sec-WebSocket-Version", "13")
+	header.Set("Sec-WebSocket-Key", "cGFybGV5YmVuY2ggcGFnZQ==")
 	request.Header = header
 	_ = request.Write(conn) // reading fails, too
 	answer, err := http.ReadResponse(s.in, request)
-	if err == nil && answer.StatusCode != wantStatus {
+	if err == nil && answer.StatusCode != http.StatusSwitchingProtocols {
 		err = fmt.Errorf("get %s: %s", url, answer.Status)
 	}
 	if err != nil {
@@ -63,14 +67,6 @@ func get(ctx context.Context, url string, header http.Header, wantStatus int) (*
 		return nil, err
 	}
 	return s, nil
-}
-
-func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocket, error) {
-	header.Set("Connection", "Upgrade")
-	header.Set("Upgrade", "websocket")
-	header.Set("Sec-WebSocket-Version", "13")
-	header.Set("Sec-WebSocket-Key", "cGFybGV5YmVuY2ggcGFnZQ==")
-	return get(ctx, url, header, http.StatusSwitchingProtocols)
 }
 
 // The first byte of a frame that is not split.

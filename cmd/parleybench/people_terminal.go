@@ -17,7 +17,7 @@ type terminal struct {
 	*person
 	cfg    client.Config
 	client *client.Client // nil: it is not open. It changes only while nobody writes
-	last   atomic.Uint64  // event
+	last   atomic.Uint64  // the number of the last event
 }
 
 func newTerminal(d *workday, i int) *terminal {

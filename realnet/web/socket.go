@@ -102,7 +102,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	running.Wait()
 }
 
-// searchingPages is how many may search at once. If a server with more loses its majority, they go as after a crash.
+// searchingPages is how many pages may search for a server at once. If a server with more pages loses its majority,
+// they go to their standbys, as after a crash.
 const searchingPages = 32
 
 func isPlainResume(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_RESUME && c.GetBy() == "" }

@@ -34,7 +34,7 @@ type natsPerson struct {
 	conn     *nats.Conn
 	js       jetstream.JetStream
 
-	node   string // the name of the consumer's
+	node   string // the name of the node that has the consumer
 	stored uint64 // the stream's number of the last message
 }
 

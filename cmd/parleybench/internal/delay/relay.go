@@ -76,7 +76,7 @@ func (r *Relay) pass(to net.Conn, from io.Reader, oneWay time.Duration) {
 	defer close(line)
 	for buffer := make([]byte, 64<<10); ; {
 		n, err := from.Read(buffer)
-		line <- (packet{time.Now().Add(oneWay), slices.Clone(buffer[:n])})
+		line <- packet{time.Now().Add(oneWay), slices.Clone(buffer[:n])}
 		if err != nil {
 			return
 		}

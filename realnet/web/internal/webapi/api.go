@@ -207,7 +207,7 @@ func encodeAnswer(header http.Header, answer object, err error) (status int, tex
 	header["x-oauth-scopes"] = []string{scopes} // Errbot finds it only in small letters
 	status = http.StatusOK
 	if e, failed := errors.AsType[*apiError](err); failed {
-		status, answer = e.status, (object{"error": e.word})
+		status, answer = e.status, object{"error": e.word}
 		if e.detail != "" {
 			answer["response_metadata"] = object{"messages": []string{"[ERROR] " + e.detail}}
 		}

@@ -108,6 +108,7 @@ func (c *apiCall) listConversationsOf(member chat.UID) (object, error) {
 	return page.answer("channels", shown, ""), nil
 }
 
+// lackMember says for each conversation whether member is not in it. With 0, all are false.
 func (c *apiCall) lackMember(list []chat.Summary, member chat.UID) ([]bool, error) {
 	lacks := make([]bool, len(list))
 	if member == 0 {

@@ -89,7 +89,8 @@ func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	parts, err := r.MultipartReader()
 	if err != nil && r.ContentLength >= 0 && r.ContentLength != size {
-		return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the body has %d bytes, and length was %d", r.ContentLength, size)}
+		return nil, &transfer.Refusal{Code: string(chat.BadFile),
+			Why: fmt.Sprintf("the body has %d bytes, and length was %d", r.ContentLength, size)}
 	} else if err != nil {
 		return r.Body, nil
 	}
@@ -112,7 +113,8 @@ type namedFile struct {
 }
 
 func (args apiArguments) files() (list []namedFile, _ error) {
-	if text := args["files"]; len(text) > LargePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 || len(list) > chat.MaxFiles {
+	text := args["files"]
+	if len(text) > LargePayload || json.Unmarshal([]byte(text), &list) != nil || len(list) == 0 || len(list) > chat.MaxFiles {
 		return nil, refusedAs("invalid_arguments", fmt.Sprintf(`files must list 1 to %d, as in [{"id": "F…"}]`, chat.MaxFiles))
 	}
 	return list, nil

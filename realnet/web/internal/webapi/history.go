@@ -261,6 +261,7 @@ func (s apiSpan) repliesTo(root uint64) (list []chat.Message, next string, _ err
 	return list, fmt.Sprint(done), nil
 }
 
+// leavesNothing says that a message was taken back and has no replies, so a history has no tombstone for it.
 func leavesNothing(m *chat.Message) bool {
 	return m.Unsent() && (m.Activity == nil || m.Activity.Replies == 0)
 }

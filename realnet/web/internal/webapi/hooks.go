@@ -51,7 +51,8 @@ var (
 	noService      = hookAnswer{status: http.StatusNotFound, text: "no_service"}
 	noText         = hookAnswer{status: http.StatusBadRequest, text: "no_text"}
 	invalidPayload = hookAnswer{status: http.StatusBadRequest, text: "invalid_payload"}
-	tooLarge       = hookAnswer{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("payload_too_large: at most %d MiB", MaxPayload>>20)}
+	tooLarge       = hookAnswer{status: http.StatusRequestEntityTooLarge,
+		text: fmt.Sprintf("payload_too_large: at most %d MiB", MaxPayload>>20)}
 )
 
 // tryAgain is never 429, because Alertmanager drops an alert after that.

@@ -305,10 +305,12 @@ func (s *botSocket) send(m chat.Message, edit uint64) error {
 			return s.r.Context().Err()
 		}
 		e, team := events[i], s.api.teamID()
-		id := fmt.Sprintf("Ev%.12X", sha256.Sum256(fmt.Appendln(nil, bot, e.kind, cmp.Or(edit, m.Index), m.Time))) // after a restore, an index has another time
+		// After a restore, an index has another time.
+		id := fmt.Sprintf("Ev%.12X", sha256.Sum256(fmt.Appendln(nil, bot, e.kind, cmp.Or(edit, m.Index), m.Time)))
 		s.add(openItem{envelope: id, waits: true, toBot: e.toBot})
 		err = s.write(s.r.Context(), object{"type": "events_api", "envelope_id": id, "accepts_response_payload": false, "payload": object{
-			"type": "event_callback", "team_id": team, "api_app_id": s.api.appID(), "event": e.body, "event_id": id, "event_time": e.dateMs / 1000,
+			"type": "event_callback", "team_id": team, "api_app_id": s.api.appID(),
+			"event": e.body, "event_id": id, "event_time": e.dateMs / 1000,
 			"authorizations": []object{{"team_id": team, "user_id": bot, "is_bot": true}},
 		}})
 	}
