@@ -76,3 +76,16 @@ func TestCutPlainTextMentionsNobody(t *testing.T) {
 	b.ok("chat.postMessage", "channel", "ops", "blocks", blocks)
 	room.has("#ops", "`＠here 01234567…", "`＠here 01234567…")
 }
+
+// ＠ is longer than @. A webhook warns if only that makes a text too long.
+func TestWebhookWarnsOfTextCutByDisarming(t *testing.T) {
+	room, _ := botInOps(t, 1)
+	const post = `{"blocks": [{"type": "plain_text", "text": "@here %s"}]}`
+	for spare, want := range []string{"message_truncated", "message_truncated", ""} {
+		rest := strings.Repeat("x", chat.DefaultSettings().MaxBody-len("@here ")-spare)
+		answer, said := sender(t, room.c, 0).request("POST", room.path, fmt.Sprintf(post, rest))
+		if got := answer.Header.Get("Parley-Warning"); said != "ok" || got != want {
+			t.Errorf("with %d bytes to spare: %s with the warning %q, want %q", spare, said, got, want)
+		}
+	}
+}

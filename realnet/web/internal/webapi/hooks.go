@@ -162,15 +162,17 @@ func (a *API) post(r *http.Request, body []byte) hookAnswer {
 	answer := send(post)
 	answer.to = to
 	if answer.status == http.StatusOK {
-		answer.warning = a.warningFor(text)
+		answer.warning = a.warningFor(text, post.Body)
 	}
 	return answer
 }
 
-// warningFor says what the message of a post lacks, in the words of the Web API.
-func (a *API) warningFor(text slack.Post) string {
+// warningFor says what the message of a post lacks, in the words of the Web API. body is the text after Disarm,
+// which may cut one that did fit, because ＠ is longer than @.
+func (a *API) warningFor(text slack.Post, body string) string {
 	var words []string
-	if uint64(len(text.Text)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody() {
+	wasCut := strings.ReplaceAll(body, "＠", "@") != strings.ReplaceAll(text.Text, "＠", "@")
+	if wasCut || uint64(len(body)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody() {
 		words = append(words, messageTruncated)
 	}
 	if len(text.LeftOut) > 0 {
