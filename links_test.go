@@ -184,3 +184,40 @@ func TestDocsAnswerAtPathsThatReleasesPrint(t *testing.T) {
 		}
 	}
 }
+
+// A test that a page names exists.
+func TestDocsNameRealTests(t *testing.T) {
+	_, packages := ours(t)
+	tests := map[string]bool{}
+	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
+	dirs := []string{"."}
+	for _, p := range packages {
+		dirs = append(dirs, p.Dir)
+	}
+	for _, dir := range dirs {
+		files, _ := filepath.Glob(filepath.Join(dir, "*_test.go"))
+		for _, f := range files {
+			text, err := os.ReadFile(f)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range declared.FindAllSubmatch(text, -1) {
+				tests[string(m[1])] = true
+			}
+		}
+	}
+	for _, page := range allPages(t) {
+		if page == filepath.Join("sim", "mutants", "results.md") { // generated, with the names that tests had when they ran
+			continue
+		}
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w+`).FindAllString(string(text), -1) {
+			if !tests[name] && name != "TestT03" { // a prefix, for -run
+				t.Errorf("%s names %s: there is no such test", page, name)
+			}
+		}
+	}
+}

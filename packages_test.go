@@ -1,0 +1,83 @@
+package parley_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/internal/tier"
+)
+
+// pkg is what go list says about a package.
+type pkg struct {
+	ImportPath, Dir, Name, Export string
+	GoFiles                       []string
+	Imports                       []string
+	TestImports, XTestImports     []string
+	Standard                      bool
+	Module                        *struct{ Path string }
+}
+
+func goList(t *testing.T, args ...string) []pkg {
+	t.Helper()
+	fields := "-json=ImportPath,Dir,Name,Export,GoFiles,Imports,TestImports,XTestImports,Standard,Module"
+	cmd := exec.Command("go", append([]string{"list", fields}, args...)...)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go list %s: %v", strings.Join(args, " "), err)
+	}
+	var list []pkg
+	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
+		var p pkg
+		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
+			return list
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		list = append(list, p)
+	}
+}
+
+// ours are the packages of the module by their name in it, without the one of this file.
+func ours(t *testing.T) (module string, byName map[string]pkg) {
+	t.Helper()
+	byName = map[string]pkg{}
+	for _, p := range goList(t, "-tags=nightly", "./...") {
+		module = p.Module.Path
+		if name := strings.TrimPrefix(p.ImportPath, module+"/"); name != p.ImportPath {
+			byName[name] = p
+		}
+	}
+	return module, byName
+}
+
+// Every package says in one place what it is.
+func TestOnePackageDoc(t *testing.T) {
+	tier.Slow(t)
+	_, packages := ours(t)
+	for name, p := range packages {
+		var docs []string
+		for _, f := range p.GoFiles {
+			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, f), nil, parser.PackageClauseOnly|parser.ParseComments)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if file.Doc != nil && !ast.IsGenerated(file) {
+				docs = append(docs, f)
+			}
+		}
+		if len(docs) != 1 {
+			t.Errorf("%s: %d files with a package doc %v, want one", name, len(docs), docs)
+		}
+	}
+}
