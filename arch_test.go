@@ -40,6 +40,7 @@ var rooms = []room{
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
 	{name: "internal/geotagtest"},
+	{name: "internal/mentiontest"},
 	{name: "internal/slackid"},
 	{name: "internal/pagerules", std: coreStd},
 	{name: "internal/tier"},
@@ -52,7 +53,7 @@ var rooms = []room{
 	{name: "core/raft", ours: "core/checksum", std: coreStd},
 	{name: "core/feed", std: coreStd, tests: rapid},
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
-	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/refpage " + examples},
+	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/mentiontest internal/refpage " + examples},
 	{name: examples, std: coreStd},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
@@ -97,7 +98,7 @@ var rooms = []room{
 	{name: "linearizability/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
-	{name: "internal/markup", ours: "core/chat internal/accountname", tests: examples + " " + goja + " " + goCmp},
+	{name: "internal/markup", ours: "core/chat internal/accountname", tests: examples + " internal/mentiontest " + goja + " " + goCmp},
 	{name: "internal/passkeytest"},
 	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
@@ -286,4 +287,4 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/refpage internal/proctest internal/tier cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

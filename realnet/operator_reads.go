@@ -118,7 +118,8 @@ func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, er
 	return ReadHandover(ctx, dir, name, "")
 }
 
-// ReadHandover is ReadBelongings that also says in which of the public rooms the account to is.
+// ReadHandover is ReadBelongings with the name of the next owner, to. It also says of which of the listed public rooms
+// that account is a member, in WithTo and WithoutTo.
 func ReadHandover(ctx context.Context, dir, name, to string) (*chat.Belongings, error) {
 	answer, err := askPage(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name, To: to})
 	if err != nil {

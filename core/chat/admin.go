@@ -319,7 +319,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		a.factors().describe(&shown)
 		link, linked := s.linkOf(a)
 		shown.Linked, shown.Removed = linked, link.removed
-		shown.OutsideRules = linked && !link.matched && !s.provider.passes(Claims{})
+		shown.OutsideRules = linked && !link.matched && !s.provider.Passes(Claims{})
 		shown.InDoubt = s.isInDoubt(a)
 		shown.FileBytes = s.files.bytesOf[a.uid]
 		for _, d := range a.devices {

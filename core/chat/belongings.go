@@ -24,7 +24,7 @@ type Belongings struct {
 	Groups     int // open ones, which its deletion closes
 	Reports    int // open ones, by it or about it, which its erasure closes
 
-	// The names of those Rooms of which the account that is to take over is a member, and is none: see CheckHandover.
+	// WithTo names those Rooms that have the next owner as a member, and WithoutTo those that do not: see CheckHandover.
 	WithTo, WithoutTo []string
 }
 

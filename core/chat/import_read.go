@@ -171,7 +171,7 @@ func (s *State) OutOfOrder(id ConversationID) (runs [][2]uint64, newest int64) {
 		return nil, 0
 	}
 	newest = c.newest
-	if strings.HasPrefix(c.source, "backup ") {
+	if strings.HasPrefix(c.source, "backup ") { // the source that parleyd room restore gives
 		runs, newest = append(runs, [2]uint64{1, c.messages}), maxKey
 	}
 	for _, r := range c.late {

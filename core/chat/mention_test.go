@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat/texttest"
+	"parley/internal/mentiontest"
 )
 
 // The table of examples says who is mentioned, by a message and by an edit.
@@ -34,14 +35,14 @@ func TestMentionsInEveryScript(t *testing.T) {
 	w := withRooms(t)
 	w.internal(Raise{Level: Continuity})
 	w.at.Level = Continuity
-	for _, p := range texttest.Team {
+	for _, p := range mentiontest.Team {
 		if _, exists := w.s.Lookup(p[0]); !exists {
 			w.signup(p[0])
 		}
 	}
-	for _, e := range texttest.Mentions {
+	for _, e := range mentiontest.Mentions {
 		seq := w.send("ada", General, cmp.Or(e.Sent, e.Typed)).Seq
-		for _, p := range texttest.Team {
+		for _, p := range mentiontest.Team {
 			what, isMeant := fmt.Sprintf("%s in %q", p[0], e.Typed), slices.Contains(strings.Fields(e.Reaches), p[0])
 			equal(t, what, w.summary(p[0], general).Mentions, bit(isMeant))
 			equal(t, "by mistake, "+what, Mentions(e.Typed, p[0]) && !isMeant, false)

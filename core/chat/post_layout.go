@@ -9,7 +9,7 @@ import (
 // Slack's attachments become lines below a message's own text. A bot may replace either part and keep the other, so
 // each text that it posts gets a row that says where they meet. The row holds no text, and goes with the message.
 
-// Layout is such a row.
+// Layout says where the attachments begin in the text of a bot's message.
 type Layout struct {
 	Author          UID
 	Written         uint64 // the position of the text that it describes. An edit by a device outdates it

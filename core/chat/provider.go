@@ -114,8 +114,9 @@ func (p *Provider) matches(c Claims) bool {
 		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) })
 }
 
-// passes is matches for somebody who has an account. Where there are no rules, the account is enough.
-func (p *Provider) passes(c Claims) bool { return len(p.Domains)+len(p.Groups) == 0 || p.matches(c) }
+// Passes says that the allowed domains and groups, if there are any, match the claims. That is enough for somebody
+// who has an account.
+func (p Provider) Passes(c Claims) bool { return len(p.Domains)+len(p.Groups) == 0 || p.matches(c) }
 
 // notAdmitted names a cause that the person could not guess.
 func (p *Provider) notAdmitted(c Claims) Result {

@@ -15,6 +15,3 @@ func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
 	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply finds a known address among the aliases
 	return mayBeRefused || mayClaim && !invited
 }
-
-// Passes says that the allowed domains and groups, if there are any, match the claims.
-func (p Provider) Passes(c Claims) bool { return p.passes(c) }

@@ -72,7 +72,7 @@ func (s *State) FitAliases(c Claims, code InviteHash) Claims {
 // Removing the person's company account would then end nothing.
 func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
-	return !s.provider.passes(c) && s.linkedTo(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
+	return !s.provider.Passes(c) && s.linkedTo(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
 }
 
 // announceAdmission records a new account, and tells administrators if the identity just linked needs their look.
@@ -103,7 +103,7 @@ func (s *State) concernAbout(a *account, who admission, c Claims) string {
 		leavers = append(leavers[:most], fmt.Sprintf("and %d more", len(leavers)-most))
 	}
 	switch {
-	case !s.provider.passes(c) && !a.isGuest():
+	case !s.provider.Passes(c) && !a.isGuest():
 		return "An invite has admitted an identity outside the allowed domains and groups."
 	case who.account != nil:
 	case len(leavers) > 0 && (!who.invited || s.suspendedNamesake(c) != nil):

@@ -50,7 +50,7 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 	switch l, linked := s.linkOf(a); {
 	case !linked || l.subject != c.Subject:
 		return OtherIdentity
-	case l.matched && !s.provider.passes(c):
+	case l.matched && !s.provider.Passes(c):
 		return NotAdmitted
 	}
 	return OK
@@ -108,7 +108,7 @@ func (LinkProvider) apply(s *State, x execution) {
 		x.out.Result.Code = OtherIdentity
 	case s.leaverWithAddress(p.Claims) != nil:
 		x.out.Result = Result{Code: NotAdmitted, Label: refusedAddress}
-	case !s.provider.passes(p.Claims):
+	case !s.provider.Passes(p.Claims):
 		x.out.Result = s.provider.notAdmitted(p.Claims)
 	default:
 		s.link(x.at, a, p.Claims.Subject)

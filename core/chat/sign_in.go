@@ -113,8 +113,8 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Re
 	switch a := s.claimedBy(c.Address); {
 	case invited && s.findInvite(code) < 0:
 		return admission{}, Result{Code: NoSuchInvite}
-	case a != nil && (invited || p.passes(c)):
-		return admission{account: a, links: true, invited: !p.passes(c)}, Result{}
+	case a != nil && (invited || p.Passes(c)):
+		return admission{account: a, links: true, invited: !p.Passes(c)}, Result{}
 	case !invited && !p.matches(c):
 		return admission{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:

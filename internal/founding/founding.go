@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// MaxFounders is the length of the longest list of founders.
-const MaxFounders = 7
+// maxFounders is the length of the longest list of founders.
+const maxFounders = 7
 
 const (
 	roundEvery = 500 * time.Millisecond
@@ -40,7 +40,7 @@ type State struct {
 	Volume   Volume
 	Promised Volume              // the first founder's volume, once this one has promised
 	Cluster  string              // first founder: the cluster, once all have promised
-	Volumes  [MaxFounders]Volume // those that get Cluster, by place
+	Volumes  [maxFounders]Volume // those that get Cluster, by place
 }
 
 // Round is what a Request asks for.
@@ -96,14 +96,14 @@ type Output struct {
 type Machine struct {
 	cfg    Config
 	state  State
-	seen   [MaxFounders]Volume // in the last Look
+	seen   [maxFounders]Volume // in the last Look
 	round  Round               // that waits for its answers; 0: none does
 	nextAt time.Duration
 }
 
 // New returns the machine for a volume's last saved state.
 func New(cfg Config, state State) Machine {
-	if cfg.Place < 0 || cfg.Place >= cfg.Founders || cfg.Founders > MaxFounders || state.Volume == 0 {
+	if cfg.Place < 0 || cfg.Place >= cfg.Founders || cfg.Founders > maxFounders || state.Volume == 0 {
 		panic(fmt.Sprintf("founder %d of %d with volume %d", cfg.Place, cfg.Founders, state.Volume))
 	}
 	return Machine{cfg: cfg, state: state}
@@ -142,10 +142,10 @@ func (m *Machine) begin(out *Output) {
 		m.ask(Create, m.state.Volumes, out)
 		return
 	}
-	m.ask(Look, [MaxFounders]Volume{}, out)
+	m.ask(Look, [maxFounders]Volume{}, out)
 }
 
-func (m *Machine) ask(round Round, volumes [MaxFounders]Volume, out *Output) {
+func (m *Machine) ask(round Round, volumes [maxFounders]Volume, out *Output) {
 	m.round = round
 	for place := range m.cfg.Founders {
 		if place != m.cfg.Place {

@@ -10,15 +10,15 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
-	"parley/core/chat/texttest"
+	"parley/internal/mentiontest"
 )
 
-// client gives Sent and Told of a texttest.Mention.
+// client gives Sent and Told of a mentiontest.Mention.
 type client func(text, earlier string) []string
 
 func atTerminal(text, earlier string) []string {
 	var people []Person
-	for _, p := range texttest.Team {
+	for _, p := range mentiontest.Team {
 		people = append(people, Person{p[0], p[1]})
 	}
 	d := NewDirectory(people)
@@ -42,13 +42,13 @@ func inPage(t testing.TB) client {
 		const told = names.filter((n) => !n.account || !n.fits.length).map((n) => n.typed + '?' + n.fits.map((p) => p.name));
 		return [names.reduceRight(withAccount, text), told.join(' ')];
 	}`)
-	return func(text, earlier string) []string { return read(text, earlier, texttest.Team) }
+	return func(text, earlier string) []string { return read(text, earlier, mentiontest.Team) }
 }
 
 // The terminal and the page send what the table says, and tell of the same names. An edit leaves a stored ＠ alone.
 func TestTypedNames(t *testing.T) {
 	for name, read := range map[string]client{"terminal": atTerminal, "page": inPage(t)} {
-		for _, e := range texttest.Mentions {
+		for _, e := range mentiontest.Mentions {
 			if got, want := read(e.Typed, ""), []string{cmp.Or(e.Sent, e.Typed), e.Told}; !slices.Equal(got, want) {
 				t.Errorf("%s: %q\n got %q\nwant %q", name, e.Typed, got, want)
 			}

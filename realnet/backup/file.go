@@ -151,7 +151,8 @@ func ReadHead(file io.ReaderAt, size int64) (Head, error) {
 	return b.Head, nil
 }
 
-// PeekHead reads only the head of a backup. It checks nothing, so the backup may be damaged.
+// PeekHead reads only the head of a backup, so one in a bucket need not be downloaded. Unlike ReadHead it checks no sum,
+// and the backup may be damaged.
 func PeekHead(r io.Reader) (h Head, err error) {
 	_, text, err := readStart(r)
 	if err == nil {

@@ -1,4 +1,5 @@
-package texttest
+// Package mentiontest is for tests: one table of typed names, and whom they must reach from the page and the terminal.
+package mentiontest
 
 // Team has the names of accounts, each with its display name.
 var Team = [][2]string{
