@@ -16,6 +16,9 @@ var (
 	restOfFileName = regexp.MustCompile(`^[\pL\pM\pN_-]{1,40}\.[a-zA-Z]`)
 	endsInAmount   = regexp.MustCompile(`[\d０-９]\pL{0,2}$`) // a number and its unit
 	endsInTime     = regexp.MustCompile(`[\d０-９]\pL?$`)
+
+	// A tilde after a greeting, or after a particle that ends a sentence, sets a tone: 好的~谢谢~明天见.
+	endsInParticle = regexp.MustCompile(`(?:[啊呀哦喔哟啦呢吧嘛哈嗯ねよ요네]|好的|[你您]好|谢谢|謝謝|니다)$`)
 )
 
 // opens says whether a mark between two texts stands before a word. Those in 2*3, a/*/b, count(*), *.log and "*" do not.
@@ -70,7 +73,7 @@ func meansItself(before, mark, after string) bool {
 		return true
 	}
 	betweenDays := strings.ContainsRune(weekdays, left) && strings.ContainsRune(weekdays, right)
-	return mark == "~" && (betweenDays || endsInTime.MatchString(tail) || endsPhrases(after))
+	return mark == "~" && (betweenDays || endsInTime.MatchString(tail) || endsInParticle.MatchString(tail) || endsPhrases(after))
 }
 
 // endsPhrases says whether the tildes that follow one in its line set a friendly tone: 好的~谢谢~再见~. Then no word

@@ -3,6 +3,7 @@
 export const UNSPACED_SCRIPT =
   /[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3000-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff00-\uffef\u{20000}-\u{3ffff}]/u;
 const WEEKDAY = /[月火水木金土日曜월화수목금토일]/;
+const ENDS_IN_PARTICLE = /(?:[啊呀哦喔哟啦呢吧嘛哈嗯ねよ요네]|好的|[你您]好|谢谢|謝謝|니다)$/;
 
 // Patterns with classes of Unicode stand in functions, because making them would delay the start of the page.
 const mayPrecede = (/** @type {string} */ text) => /(?:[\t\n ([{>"'*_~]|[^\0-\x7f\p{L}\p{M}\p{N}])$/u.test(text);
@@ -29,7 +30,9 @@ function meansItself(before, mark, after) {
   const tail = before.slice(-5);
   if (mark.length === 1 && /[\d０-９]\p{L}{0,2}$/u.test(tail) && /^[\d０-９]/.test(after)) return true;
   const betweenDays = WEEKDAY.test(lastIn(tail)) && WEEKDAY.test(after[0]);
-  return mark === '~' && (/[\d０-９]\p{L}?$/u.test(tail) || betweenDays || endsPhrases(after));
+  return (
+    mark === '~' && (/[\d０-９]\p{L}?$/u.test(tail) || betweenDays || ENDS_IN_PARTICLE.test(tail) || endsPhrases(after))
+  );
 }
 
 /** @param {string} before begins with a newline @param {string} mark @param {string} after */
