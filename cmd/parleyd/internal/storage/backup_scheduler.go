@@ -328,7 +328,8 @@ func (s *scheduler) expect(bytes int64, what string) (done func()) {
 		return func() {}
 	}
 	limit := diskAnswers + time.Duration(bytes/slowestDisk)*time.Second
-	wait := &diskWait{until: s.now().Add(limit), warning: what + ": does its disk hang?"}
+	warning := fmt.Sprintf("%s within %v: is the machine slow, or does its disk hang?", what, limit)
+	wait := &diskWait{until: s.now().Add(limit), warning: warning}
 	s.state.waiting.Store(wait)
 	late := time.AfterFunc(limit, func() { s.log.Warn(wait.warning) })
 	return func() {

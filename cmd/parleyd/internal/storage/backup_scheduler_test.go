@@ -291,7 +291,7 @@ func TestHungBackupShowsInStatus(t *testing.T) {
 	n.create = func(ctx context.Context, file string) error {
 		n.shows(day, "", "")
 		n.clock = n.clock.Add(time.Minute)
-		n.shows(day+time.Minute, "does its disk hang?", "")
+		n.shows(day+time.Minute, "does not end within 10s: is the machine slow, or does its disk hang?", "")
 		return write(ctx, file)
 	}
 	n.pass(day)
