@@ -46,7 +46,8 @@ var rooms = []room{
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
 	{name: "internal/proctest", ours: "internal/tier"},
-	{name: "internal/machinetest", tests: judge + " core/chat core/replica realnet/client realnet/recording realnet/trust realnet/wire golang.org/x/crypto/ssh"},
+	{name: "internal/machinetest", tests: judge + " core/chat core/replica realnet/client realnet/recording realnet/trust " +
+		"realnet/wire golang.org/x/crypto/ssh"},
 
 	{name: "core/checksum", std: coreStd},
 	{name: "core/row", ours: "core/checksum", std: coreStd, tests: rapid},
@@ -81,11 +82,13 @@ var rooms = []room{
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("describe disk"), std: simStd},
 	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/pagerules", std: simStd},
-	{name: "sim/internal/world", ours: ofSim("load restores timing describe disk view coverage tape crowd chatmodel proofs recall check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
+	{name: "sim/internal/world", ours: ofSim("load restores timing describe disk view coverage tape crowd chatmodel proofs "+
+		"recall check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel crowd check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
-	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + judge, std: simStd, tests: inSim("world simtest")},
+	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + judge, std: simStd,
+		tests: inSim("world simtest")},
 	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
 		tests: "sim/internal/chatmodel sim/internal/crowd sim/internal/describe realnet/wire google.golang.org/protobuf " + rapid},
@@ -114,7 +117,8 @@ var rooms = []room{
 	// thus its C types.
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row realnet/progress", modules: "modernc.org/sqlite modernc.org/libc",
 		tests: "core/chat core/replica/storagetest " + rapid},
-	{name: "realnet/search", ours: machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite", tests: "realnet realnet/client realnet/realnettest"},
+	{name: "realnet/search", ours: machines + " internal/markup realnet/internal/words", modules: "modernc.org/sqlite",
+		tests: "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},
 	{name: "realnet/internal/datadir", ours: "internal/durable"},
 	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/durable core/chat", modules: "golang.org/x/sys"},
@@ -136,16 +140,19 @@ var rooms = []room{
 	{name: "realnet/internal/words", ours: "core/replica realnet/emoji", modules: "golang.org/x/text"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "realnet/wire"},
-	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire", modules: "golang.org/x/crypto/acme"},
+	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire",
+		modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
-	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " internal/durable core/watch realnet/trust realnet/wire",
+	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines +
+		" internal/durable core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
-		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
+		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
+		"realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -169,14 +176,17 @@ var rooms = []room{
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
-	{name: "realnet/released", tests: "core/chat core/replica internal/onetime internal/openid internal/passkeytest realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
+	{name: "realnet/released", tests: "core/chat core/replica internal/onetime internal/openid internal/passkeytest " +
+		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary realnet/internal/webpush/pushtest " +
+		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/place", ours: "internal/durable"},
 	{name: "cmd/internal/safename"},
 	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
-	{name: "cmd/internal/slackimport", ours: "internal/accountname cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
+	{name: "cmd/internal/slackimport", ours: "internal/accountname cmd/internal/overview cmd/internal/slackarchive " +
+		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupcrypt", ours: "cmd/internal/textio", modules: "filippo.io/age"},
@@ -198,24 +208,34 @@ var rooms = []room{
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
-	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck linearizability realnet/client",
+	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") +
+		"internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
+		"linearizability realnet/client",
 		tests: "core/session " + examples},
-	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") + "internal/durable cmd/internal/shell core/chat core/replica core/session realnet/client"},
+	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
+		"internal/durable cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
-		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client realnet/loopback realnet/recording"},
-	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
+		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
+		"realnet/loopback realnet/recording"},
+	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
+		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
-		"core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session realnet/trust"},
+		"core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
+		tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
-	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem profile render safe textinput") +
+	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem "+
+		"profile render safe textinput") +
 		"core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet"},
-	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode localfile problem profile render safe textinput tui") +
-		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport internal/accountname internal/markup internal/onetime core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
+	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode "+
+		"localfile problem profile render safe textinput tui") +
+		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
+		"cmd/internal/slackexport internal/accountname internal/markup internal/onetime core/chat core/feed core/replica " +
+		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
@@ -228,14 +248,16 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli") +
 		"cmd/internal/overview core/chat core/raft core/replica core/row realnet realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat internal/openid realnet realnet/web realnet/wire",
+	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
+		"internal/openid realnet realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") +
 		"cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli status setup") +
-		"internal/durable cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
+		"internal/durable cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/place " +
+		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest")},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
@@ -246,7 +268,8 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/founder", ours: inParleyd("cli") + "internal/founding core/raft internal/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: inParleyd("cli status setup storage sample founder") +
-		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress realnet/web realnet/wire",
+		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
+		"realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
 	{name: "cmd/parleyd", ours: inParleyd("cli status setup admin storage slack serve") + "realnet realnet/progress",
 		modules: "github.com/spf13", tests: inParleyd("servertest") +
@@ -254,14 +277,19 @@ var rooms = []room{
 			"cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
-	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
+	{name: "cmd/parleysim", ours: "linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
+		"realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "internal/pagerules internal/oidctest internal/openid cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
+	{name: "cmd/parleybench", ours: "internal/pagerules internal/oidctest internal/openid cmd/internal/slacktest " +
+		"cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
+		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
+		"realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: machines + " linearizability/crosscheck linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
+	{name: "cmd/parleystorm", ours: machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
+		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},
 	// It measures others, too, and knows nothing of ours.
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
@@ -287,4 +315,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing internal/mentiontest internal/refpage internal/proctest internal/tier " +
+	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
+	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " +
+	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

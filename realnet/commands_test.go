@@ -122,7 +122,8 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 	if info.NeedsMessage && (info.Seq == 0 || info.In == chat.Where{}) {
 		t.Error("Info.NeedsMessage is set without In and Seq")
 	}
-	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport", "SetClaimAddress", "FinishRestore"}, typeName(cmd)) // RecordImport tells of them all at once
+	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport", "SetClaimAddress", "FinishRestore"},
+		typeName(cmd)) // RecordImport tells of them all at once
 	ofServer := typeName(cmd) == "NoteRefusal"
 	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && !ofServer && chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
 		t.Error("it has no method audit, so the server's log would not tell of it")

@@ -54,10 +54,12 @@ func (l *loop) note(n replica.Note) {
 	case replica.Refilled:
 		l.log.Info("quarantine over: the data was fetched again", "index", n.Index)
 	case replica.EntriesRotten:
-		l.log.Error("entries of the log have changed on the disk: they are dropped as soon as they are not needed", "up to", n.Index, "reason", n.Name)
+		l.log.Error("entries of the log have changed on the disk: they are dropped as soon as they are not needed",
+			"up to", n.Index, "reason", n.Name)
 	case replica.LogMended:
 		l.log.Info("the log is whole again: damaged entries were fetched from another server", "index", n.Index)
 	case replica.Diverged:
-		l.log.Error("servers hold different data and none is known to be right: writes stop until more servers are back, or a person decides: parleyd condemn --help", "index", n.Index)
+		l.log.Error("servers hold different data and none is known to be right: writes stop until more servers are back, "+
+			"or a person decides: parleyd condemn --help", "index", n.Index)
 	}
 }

@@ -134,7 +134,8 @@ func TestCommandWithoutItsMessageIsRetried(t *testing.T) {
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
 	w.send("bob", General, "hi")
 	for _, cmd := range []Command{
-		React{general, 1, "👍", false}, Pin{general, 1, false}, Follow{general, 1, false}, MarkThread{general, 1, 1, false}, inThread(General, 1),
+		React{general, 1, "👍", false}, Pin{general, 1, false}, Follow{general, 1, false}, MarkThread{general, 1, 1, false},
+		inThread(General, 1),
 		Edit{general, 1, "ho"}, RemoveMessage{general, 1}, ReportMessage{general, 1, ""},
 	} {
 		equal(t, cmd.info().Name, w.try(dev("ada"), cmd, Evidence{}).Code, Retry)

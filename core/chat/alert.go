@@ -104,7 +104,10 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 	var accounts []UID
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
-		alert.Reasons = Reasons{InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level), Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread}
+		alert.Reasons = Reasons{
+			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level),
+			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
+		}
 		if v.viewer.uid != msg.Author && !msg.Notice && s.wants(v.viewer, &alert) {
 			s.addAlert(v.viewer, alert)
 			accounts = append(accounts, v.viewer.uid)

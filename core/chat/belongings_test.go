@@ -163,7 +163,8 @@ var fates = []struct {
 var impersonalTables = strings.Fields(`
 	stretch limit_value team_setting contact team_name provider domain certificate bucket backup_recipient web_push erasure
 	old_room_name room_option shared_history retention erased_messages active_conversation imported_conversation
-	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread message_layout
+	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
+	message_layout
 	import_calendar import_continued import_update import_note imported_message restored_room`)
 
 func (w *leaver) stores(t *row.Table, column string, v row.Value) bool {

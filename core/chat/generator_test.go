@@ -184,7 +184,8 @@ func (g *generator) nextOfImport() Command {
 	}
 	to := all[len(all)-1]
 	if g.draw(6) == 0 {
-		finish := FinishImport{Conversation: to.id, Name: pick(g, "", fmt.Sprint("#", to.id)), Members: []UID{g.who.uid, g.anyUID(), g.anyUID()}}
+		finish := FinishImport{Conversation: to.id, Name: pick(g, "", fmt.Sprint("#", to.id)),
+			Members: []UID{g.who.uid, g.anyUID(), g.anyUID()}}
 		if i := slices.IndexFunc(g.s.rooms.all, (*room).isDeleted); i >= 0 && g.draw(2) == 0 {
 			origin := ImportOrigin{Source: "T/C", Messages: to.messages / 2}
 			return FinishRestore{finish, g.s.rooms.all[i].thread.id, 1, []uint64{1, 1 + to.messages/2, 1 + to.messages}, origin}

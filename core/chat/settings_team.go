@@ -68,7 +68,8 @@ func (s *Settings) teamOptions() []option {
 		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days", number: idle, unit: 1, period: true},
 		{name: age.name, meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in", number: age, unit: 1, period: true},
 		{name: "second-factor", meaning: "whether people without company sign-in need a one-time code or a passkey to sign in", words: []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
-		{name: doubt.name, meaning: "time for which people stay signed in while the identity provider does not confirm them", number: doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
+		{name: doubt.name, meaning: "time for which people stay signed in while the identity provider does not confirm them",
+			number: doubt, unit: 1, period: true, unset: defaultUnconfirmedSec},
 	}
 }
 

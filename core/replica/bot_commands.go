@@ -81,7 +81,8 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	w := waiting{post: post, finger: chat.Fingerprint(post.Hash[:]),
 		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true, Command: post.Carried()}}
 	known, stored := m.chat.Posted(post.Hash, post.Key)
-	if _, underWay := m.door.waiting[w.ask()]; underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.applied > m.store.durable+maxBehind {
+	_, underWay := m.door.waiting[w.ask()]
+	if underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.applied > m.store.durable+maxBehind {
 		return
 	}
 	inLine := 0

@@ -7,8 +7,8 @@ import (
 )
 
 // A broadcast is a command that every member of a large room is told of. Each server works on it once for each member, so a burst of
-// twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account can be spaced.
-// For each Config.BroadcastBytes that the members get, the account pauses as long as send-rate gives one message.
+// twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the broadcasts of an account
+// can be spaced. For each Config.BroadcastBytes that the members get, the account pauses as long as send-rate gives one message.
 //
 // A sender that does not repeat, or not for long enough, loses what a pause refuses. So with Config.TakeBursts only
 // send-rate refuses commands. The pauses are still counted, because notifications yield to them.

@@ -148,7 +148,8 @@
 //
 // State: relays.
 //
-// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating, entryOf, answer, needsNoRead, layoutFetched.
+// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating,
+// entryOf, answer, needsNoRead, layoutFetched.
 //
 // Uses: comparing, date, door, raft, resigning, role, room, store, turns.
 package replica

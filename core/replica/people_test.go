@@ -106,7 +106,8 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 		}
 	}
 	for _, q := range replica.Queries() {
-		if !slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "SurveyFiles", "PreviewForOperator", "Post", "ImportMessages", "FindAttachments"}, reflect.TypeOf(q).Name()) { // only the shell asks these
+		if !slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "SurveyFiles", "PreviewForOperator", "Post",
+			"ImportMessages", "FindAttachments"}, reflect.TypeOf(q).Name()) { // only the shell asks these
 			all = append(all, q)
 		}
 	}

@@ -72,7 +72,8 @@ func movieWithLocation() []byte {
 	}
 	return slices.Concat(movieBox("ftyp", "qt  ", uint32(0)), movieBox("mdat", "frames of video"), movieBox("moov",
 		movieBox("udta", movieBox("\xa9xyz", uint32(8<<16), Place)),
-		movieBox("meta", movieBox("keys", uint32(0), uint32(2), movieBox("mdta", "com.apple.quicktime.model"), movieBox("mdta", "com.apple.quicktime.location.ISO6709")),
+		movieBox("meta", movieBox("keys", uint32(0), uint32(2), movieBox("mdta", "com.apple.quicktime.model"),
+			movieBox("mdta", "com.apple.quicktime.location.ISO6709")),
 			movieBox("ilst", item(1, Harmless), item(2, Place)))))
 }
 
@@ -99,7 +100,8 @@ func JPEG() []byte {
 	}
 	return slices.Concat(plain.Bytes()[:2], segment(0xffe1, "Exif\x00\x00", exifWithLocation(binary.BigEndian)),
 		segment(0xffe1, "http://ns.adobe.com/xap/1.0/\x00", xmpWithLocation),
-		segment(0xffed, "Photoshop 3.0\x008BIM\x04\x04\x00\x00", uint32(14), "\x1c\x02\x5a\x00\x08"+Place+"\x00"), plain.Bytes()[2:], movieWithLocation())
+		segment(0xffed, "Photoshop 3.0\x008BIM\x04\x04\x00\x00", uint32(14), "\x1c\x02\x5a\x00\x08"+Place+"\x00"),
+		plain.Bytes()[2:], movieWithLocation())
 }
 
 func pngWithLocation() []byte {

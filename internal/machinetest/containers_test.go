@@ -31,7 +31,8 @@ func engines(p page) []engine {
 		{name: "podman", program: "sudo podman", prepare: []string{p.command("sudo systemctl enable podman-restart")},
 			runFlags: lowPorts, installToken: install, tokenFolder: "/etc/parley"},
 		{name: "rootless", program: "podman", runFlags: lowPorts, installToken: p.command("podman unshare"), tokenFolder: "~/parley",
-			prepare: []string{p.command("sudo tee"), p.command("sysctl --load"), p.command("systemctl --user"), p.command("enable-linger")}},
+			prepare: []string{p.command("sudo tee"), p.command("sysctl --load"),
+				p.command("systemctl --user"), p.command("enable-linger")}},
 	}
 }
 

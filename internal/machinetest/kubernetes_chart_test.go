@@ -30,7 +30,8 @@ func TestRenderedChart(t *testing.T) {
 		"replicas: 5", ",parley-4.parley-servers.default.svc:2056 - --advertise",
 		"podAntiAffinity: requiredDuringSchedulingIgnoredDuringExecution: - topologyKey: kubernetes.io/hostname labelSelector: "+servers,
 		"maxUnavailable: 1 selector: "+servers,
-		"podSelector: "+servers+` policyTypes: [Ingress] ingress: - ports: [{port: 2058}] from: [{"podSelector":{"matchLabels":{"app":"proxy"}}}]`,
+		"podSelector: "+servers+` policyTypes: [Ingress] ingress: - ports: [{port: 2058}] `+
+			`from: [{"podSelector":{"matchLabels":{"app":"proxy"}}}]`,
 		`"--web-proxy=10.1.0.0/16"`, "--client-secret-file=/run/client/secret", "mountPath: /run/client,",
 		"type: LoadBalancer", "pod-name: parley-4 ports: - name: parley port: 443", "parley-4.parley-servers.default.svc:2056=e:443"))
 	w.run(render, "helm.sh/hook: pre-rollback,pre-upgrade", "--may-be-new=true")

@@ -30,7 +30,8 @@ type reading struct {
 func pageFunction(t testing.TB, target any, source string) {
 	// goja's own matchAll compiles its pattern at each call.
 	script := "String.prototype.matchAll = function (re) { const all = []; for (let m; m = re.exec(this);) all.push(m); return all; };\n"
-	for _, name := range []string{"chat/style_edges.js", "chat/links.js", "chat/markup.js", "chat/blocks.js", "lib/fold.js", "chat/typed_names.js", "parts/writing/clipboard.js"} {
+	for _, name := range []string{"chat/style_edges.js", "chat/links.js", "chat/markup.js", "chat/blocks.js",
+		"lib/fold.js", "chat/typed_names.js", "parts/writing/clipboard.js"} {
 		text, err := os.ReadFile("../../realnet/web/page/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -64,7 +65,8 @@ func pageReader(t testing.TB) func(testing.TB, string) reading {
 }
 
 // words are what the fuzzer's second argument is made of, a word for each byte. Random bytes would seldom make a link.
-var words = strings.Split("*|**|_|~|`|``|```|[|]|(|)|](|http://|HTTPS://a.b/|www.|mailto:|@|@ada|@Bob|#|a|1|.|-|:|:a:|:skin-tone-2:| | |\n|\r|>|\"|,|/|\\|é|東|，|–|🎉|\u200b|ſ|月|𠮷|่|２", "|")
+var words = strings.Split("*|**|_|~|`|``|```|[|]|(|)|](|http://|HTTPS://a.b/|www.|mailto:|@|@ada|@Bob|#|"+
+	"a|1|.|-|:|:a:|:skin-tone-2:| | |\n|\r|>|\"|,|/|\\|é|東|，|–|🎉|\u200b|ſ|月|𠮷|่|２", "|")
 
 var safeTarget = regexp.MustCompile(`^(?i:https?://|mailto:)[^\x00- \x7f\pC\pZ]+$`)
 

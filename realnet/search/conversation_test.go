@@ -29,7 +29,8 @@ func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 	f.finds("gil", "word", open, group, reply)
 	asGuest := f.query("gil")
 	asGuest.Account, asGuest.Spans = 0, f.chat.Spans(asGuest.Account)
-	if got, err := f.file.find(t.Context(), f.parse("word"), asGuest); err != nil || !slices.Equal(got, []uint64{group.Index, reply.Index}) {
+	if got, err := f.file.find(t.Context(), f.parse("word"), asGuest); err != nil ||
+		!slices.Equal(got, []uint64{group.Index, reply.Index}) {
 		t.Errorf("a guest finds the entries %v, %v; want %d and %d", got, err, group.Index, reply.Index)
 	}
 }

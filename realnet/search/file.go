@@ -44,7 +44,8 @@ var errOtherFormat = errors.New("it is of another version")
 const (
 	schema = `
 CREATE TABLE IF NOT EXISTS part(id INTEGER PRIMARY KEY, bytes INTEGER, stale INTEGER);
-CREATE TABLE IF NOT EXISTS origin(id INTEGER PRIMARY KEY, author INTEGER, date INTEGER, conversation INTEGER, seq INTEGER, in_thread INTEGER);
+CREATE TABLE IF NOT EXISTS origin(
+	id INTEGER PRIMARY KEY, author INTEGER, date INTEGER, conversation INTEGER, seq INTEGER, in_thread INTEGER);
 CREATE TABLE IF NOT EXISTS day(id INTEGER PRIMARY KEY, first INTEGER, last INTEGER);
 CREATE TABLE IF NOT EXISTS edits(id INTEGER PRIMARY KEY, through INTEGER);
 CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, through INTEGER);

@@ -145,7 +145,8 @@ func filledServer(b *testing.B) *realnet.Client {
 		}
 	}
 	info, _ := os.Stat(filepath.Join(c.Dir(0), "search", "index.db"))
-	fmt.Printf("%d messages written in %v, all indexed %v later, in %d MB\n", *messages, written.Sub(begin), time.Since(written), info.Size()/1e6)
+	fmt.Printf("%d messages written in %v, all indexed %v later, in %d MB\n",
+		*messages, written.Sub(begin), time.Since(written), info.Size()/1e6)
 	return clients[0]
 }
 

@@ -119,7 +119,8 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 		{"type": "image", "alt_text": "a cat", "slack_file": {"url": "https://files.slack.com/cat.png?t=xoxe-1"}},
 		{"type": "video", "title": {"text": "film"}, "video_url": "https://v.example"}, {"type": "markdown", "text": "**m** &amp;"},
 		{"type": "of_next_year", "title": {"type": "plain_text", "text": "T"}, "body": {"type": "mrkdwn", "text": "B"}}]}`,
-		program: "<@U1> &\n[o](https://o.example)\n@ada · now\n[A](https://a.example)\n[a cat](https://files.slack.com/cat.png)\n[film](https://v.example)\n**m** &amp;\n*T*\nB"},
+		program: "<@U1> &\n[o](https://o.example)\n@ada · now\n[A](https://a.example)\n[a cat](https://files.slack.com/cat.png)\n" +
+			"[film](https://v.example)\n**m** &amp;\n*T*\nB"},
 	{name: "blocks that show nothing", json: `{"text": "fallback", "blocks": [{"type": "call"}]}`, program: "fallback"},
 	{name: "a pasted table", json: `{"text": "see", "attachments": [{"fallback": "[no preview available]", "blocks": [{"type": "table", "rows": [
 		[{"type": "raw_text", "text": "who"}, null, {"type": "raw_number", "value": 2}],
@@ -132,7 +133,8 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 	{name: "a person's rich text is in the text too", json: `{"text": "text", ` + rich(section(`{"type": "text", "text": "rich"}`))[1:], program: "rich", person: "text"},
 	{name: "styles", json: rich(section(`{"type": "text", "text": "a "}, {"type": "text", "text": "b ", "style": {"bold": true}},
 		{"type": "text", "text": "c\nd", "style": {"bold": true, "italic": 1}}, {"type": "text", "text": " un"}, {"type": "text", "text": "seen", "style": {"strike": true}},
-		{"type": "text", "text": " <@U1> "}, {"type": "text", "text": "x < y", "style": {"code": true}}`)), program: "a *b _c_*\n*_d_* unseen <@U1> `x < y`"},
+		{"type": "text", "text": " <@U1> "}, {"type": "text", "text": "x < y", "style": {"code": true}}`)),
+		program: "a *b _c_*\n*_d_* unseen <@U1> `x < y`"},
 	{name: "runs", json: rich(section(`{"type": "broadcast", "range": "here"}, {"type": "usergroup", "usergroup_id": "S1"}, {"type": "text", "text": " "},
 		{"type": "channel", "channel_id": "C1"}, {"type": "emoji", "name": "wave", "skin_tone": 4}, {"type": "emoji", "name": "ours"},
 		{"type": "link", "url": "https://a.example/?a|b", "text": "<a>"}, {"type": "date", "timestamp": 0}, {"type": "color", "value": "#fff"}`)),

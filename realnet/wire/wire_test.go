@@ -127,7 +127,8 @@ func calls() []replica.Call {
 		chat.ChangeRoom{Op: chat.SetMemberRole, Room: aRoom, User: "bob", Topic: "\xff", Private: true, Owner: true},
 		chat.Edit{In: aRoom, Seq: 2, Body: "\xff"}, chat.Unsend{In: aRoom, Seq: 2}, chat.MarkRead{In: aRoom, Seq: 2, Back: true},
 		chat.Send{To: "ada,bob", Body: "hi", ReplyTo: 4, Placement: chat.InThread}, chat.React{In: aRoom, Seq: 2, Emoji: "👍", Remove: true},
-		chat.Pin{In: aRoom, Seq: 2, Remove: true}, chat.Follow{In: aRoom, Seq: 2, Stop: true}, chat.MarkThread{In: aRoom, Root: 2, Seq: 3, Back: true},
+		chat.Pin{In: aRoom, Seq: 2, Remove: true}, chat.Follow{In: aRoom, Seq: 2, Stop: true},
+		chat.MarkThread{In: aRoom, Root: 2, Seq: 3, Back: true},
 		chat.SetProfile{Parts: chat.ProfileTitle, DisplayName: "Zoë", Title: "t", Status: "s"},
 		chat.ConfigureRoom{Op: chat.RenameRoom, Room: aRoom, Name: "#ärger"},
 	} {
