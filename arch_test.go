@@ -37,6 +37,7 @@ const (
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
 	{name: "internal/durable"},
+	{name: "internal/onpanic"},
 	{name: "internal/refpage"},
 	{name: "internal/oidctest"},
 	{name: "internal/geotagtest"},
@@ -147,7 +148,7 @@ var rooms = []room{
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines +
-		" internal/durable core/watch realnet/trust realnet/wire",
+		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
@@ -217,7 +218,8 @@ var rooms = []room{
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
+	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") +
+		"internal/onpanic cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
@@ -225,12 +227,12 @@ var rooms = []room{
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
-		"core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
+		"internal/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app cluster editor event exit format hideterm linemode problem "+
 		"profile render safe textinput") +
-		"core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet"},
+		"internal/onpanic core/chat core/replica internal/accountname internal/markup", modules: "charm.land github.com/charmbracelet"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui") +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +

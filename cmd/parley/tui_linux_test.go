@@ -54,12 +54,17 @@ type window struct {
 }
 
 func openWindow(t *testing.T, servers []string) window {
-	tier.Tool(t, "tmux")
-	w := window{t, t.TempDir(), servers}
+	w := openShell(t, servers)
 	w.as("ada", "signup", "ada")
 	w.as("bob", "signup", "bob")
+	return w
+}
+
+func openShell(t *testing.T, servers []string) window {
+	tier.Tool(t, "tmux")
+	w := window{t, t.TempDir(), servers}
 	self := parley(t, "", nil).Path
-	w.write("tui", fmt.Sprintf("#!/bin/sh\necho $$ >pid\nexec '%s' tui --notify bell bob\n", self))
+	w.write("tui", fmt.Sprintf("#!/bin/sh\necho $$ >pid\nexec '%s' tui bob\n", self))
 	w.write("editor", "#!/bin/sh\necho \"written at $TERM\" >\"$1\"\n")
 	w.write("tmux.conf", "set -g status off\nset -g set-clipboard on\nset -g default-terminal screen\n")
 	w.tmux("new-session", "-d", "-x", "120", "-y", "36", "-c", w.dir, "sh", "-i")
@@ -203,8 +208,9 @@ func TestTUIInTmux(t *testing.T) {
 	w.ringsUnlessMuted()
 	w.line(`\create #ops`)
 	w.see("Message #ops")
+	w.answersHabitsOfIRC()
 	w.line(`\delete`)
-	w.see("Are you sure")
+	w.see("Type y and Enter")
 	w.press("C-c")
 	w.line(`\topic still here`)
 	w.see("#ops  still here")
@@ -248,11 +254,11 @@ func (w window) worksWithMessages() {
 	w.see("written at screen")
 	w.press("Enter")
 	w.see("Today")
-	w.press("Up", "e", "C-u", "hello :tad", "Tab")
+	w.press("Up", "C-e", "C-u", "hello :tad", "Tab")
 	w.see("hello :tada:")
 	w.press("Enter")
 	w.see("(edited)")
-	w.press("Up", "c", "+", "heart", "Enter")
+	w.press("Up", "C-y", "+", "heart", "Enter")
 	w.see("[❤")
 	w.until("it is copied", func(string) bool { return strings.Contains(w.tmux("list-buffers"), "hello :tada:") })
 	w.as("bob", "send", "ada", "--thread", "1", "a reply")
@@ -266,9 +272,9 @@ func (w window) worksWithMessages() {
 	w.press("C-o", "notes.txt", "Enter")
 	w.see("↓ notes.txt")
 	w.see("2 replies")
-	w.press("Up", "s")
+	w.press("Up", "C-s")
 	w.until("it is saved", func(string) bool { return w.read("notes (1).txt") == "some notes" })
-	w.press("d", "y")
+	w.press("C-d", "y")
 	w.see("(taken back)")
 	w.press("C-k", "bob", "Enter")
 }
@@ -314,4 +320,65 @@ func (w window) ringsUnlessMuted() {
 	if bells() != before+1 {
 		w.Error("the bell has rung for a muted conversation")
 	}
+}
+
+func (w window) answersHabitsOfIRC() {
+	for _, c := range [][2]string{
+		{"/delete 3", "/unsend N"}, {"/join #new", "/create #new"}, {"/me waves", "/me sends no action"},
+		{"/names", "ada (owner)"}, {"/help", "/join #ROOM"}, {"/tmp is full", "/help shows all"},
+	} {
+		w.line(c[0])
+		w.see(c[1])
+		w.gone("valid command")
+	}
+	w.press("C-u", "bo", "Tab")
+	w.see("@bob")
+	w.write("log", strings.Repeat("line\n", 9000))
+	w.tmux("load-buffer", "log", ";", "paste-buffer", "-p")
+	w.press("Enter")
+	w.see("in 9000 lines")
+	w.gone("PgDn scroll")
+	w.press("C-u")
+}
+
+// A wrong password is asked for again. Ctrl+Z works after that prompt, and does no harm where there is no shell.
+func TestTUISuspendsAfterAPassword(t *testing.T) {
+	tier.Nightly(t, "tui")
+	w := openShell(t, newRoom(t, false).servers.addresses())
+	w.write("password", "s3cret\n")
+	w.as("bob", "signup", "bob", "--password-file", filepath.Join(w.dir, "password"))
+	w.as("bob", "logout")
+	w.line("./tui")
+	w.see("Name:")
+	w.line("bob")
+	w.see("Password:")
+	w.line("wrong")
+	w.see("try again\nPassword:")
+	w.line("s3cret")
+	w.see("Message bob")
+	w.press("C-z")
+	w.see("Stopped")
+	w.isRestored()
+	w.line("fg")
+	w.see("Message bob")
+	w.press("C-q")
+	w.isRestored()
+
+	w.line("exec ./tui")
+	w.see("Message bob")
+	starts := func() int { return strings.Count(w.read("raw"), "\x1b[?1049h") }
+	w.press("C-z")
+	w.until("the screen is back", func(string) bool { return starts() >= 4 })
+	w.press("C-k")
+	w.see("Go to")
+}
+
+// At a terminal, send names the room whose # was left out.
+func TestSendSuggestsTheRoom(t *testing.T) {
+	tier.Nightly(t, "tui")
+	w := openWindow(t, runDemoCluster(t, t.Context()).Servers())
+	w.as("ada", "room", "create", "ops")
+	w.line("echo hi | " + parley(t, "", nil).Path + " send ops -; echo ended-$?")
+	w.see("parley send '#ops' TEXT")
+	w.see(fmt.Sprint("ended-", exit.NoSuch))
 }

@@ -3,6 +3,8 @@ package client
 import (
 	"sync"
 	"time"
+
+	"parley/internal/onpanic"
 )
 
 // owner is the goroutine that owns clients: their machines are stepped nowhere else. What arrives
@@ -83,6 +85,7 @@ func (o *owner) post(c *Client, e clientEvent) {
 func (o *owner) run() {
 	defer close(o.done)
 	defer o.timer.Stop()
+	defer onpanic.CleanUp()
 	for {
 		select {
 		case <-o.wake:

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/internal/onpanic"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 )
@@ -52,6 +53,7 @@ func (p *Pool) askForKeys(refused transport.Target) {
 		key := refused
 		key.Address = address
 		p.running.Go(func() {
+			defer onpanic.CleanUp()
 			ctx, cancel := context.WithTimeout(context.Background(), transport.ConnectWithin)
 			defer cancel()
 			if cc, err := p.conn(key); err == nil {

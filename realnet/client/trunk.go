@@ -12,6 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/watch"
+	"parley/internal/onpanic"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -88,6 +89,7 @@ func (o *owner) trunk(pool *Pool, key trunkKey, cluster string) *trunk {
 	o.trunks[key] = append(o.trunks[key], t)
 	pool.running.Go(func() {
 		defer cancel()
+		defer onpanic.CleanUp()
 		o.post(nil, trunkLost{t, t.run(ctx, pool)})
 	})
 	return t

@@ -46,7 +46,8 @@ func (s *Settings) Flags(f *pflag.FlagSet) {
 	f.BoolVar(&s.Plain, "plain", false, "print the prompts even into a pipe, and do not redraw")
 	f.BoolVarP(&s.Quiet, "quiet", "q", false, "print nothing but what was asked for")
 	f.StringVar(&s.color, "color", "auto", "`WHEN` to colour names: auto, always or never")
-	f.StringVar(&s.Notify, "notify", "", "`HOW` line mode tells of new messages: off, bell or desktop (default: as last time)")
+	f.StringVar(&s.Notify, "notify", "",
+		"`HOW` line mode and tui tell of new messages: off, bell or desktop (default: as last time; tui begins with bell)")
 	f.StringVar(&s.Record, "record", "", "write a history of all calls and answers to a new `FILE`, for parley check")
 	f.BoolVar(&s.Insecure, "insecure", false, "trust a server's key at first contact without asking, and use no encryption with a server that has no key")
 }

@@ -15,6 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/onpanic"
 	"parley/realnet/client"
 )
 
@@ -179,6 +180,7 @@ func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
 
 // pump moves events from the feed to a channel until the feed ends, and says why.
 func pump(ctx context.Context, f app.Feed, pushes chan<- Push) {
+	defer onpanic.CleanUp()
 	for {
 		p, err := f.Next(ctx)
 		select {

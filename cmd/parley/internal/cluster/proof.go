@@ -45,7 +45,9 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 	switch {
 	case c.Browser:
 	case problem.HasCode(refusal, string(chat.CodeNeeded)):
-		q := &CodeQuestion{Text: []string{"This account has a second factor. Type a recovery code, or the code of your authenticator app if you have one."}}
+		q := &CodeQuestion{Text: []string{
+			"This account has a second factor. Type a recovery code, or the code of your authenticator app if you have one.",
+		}}
 		if q.orBrowser = !c.Reset && s.page(ctx) != ""; q.orBrowser {
 			q.Text = append(q.Text, "With a passkey, press Enter alone and go on in a browser.")
 		}

@@ -24,6 +24,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/onpanic"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )
@@ -127,6 +128,7 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 // hear tells what becomes of the commands of earlier lives, and keeps their receipts.
 func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 	defer close(s.heard)
+	defer onpanic.CleanUp()
 	for {
 		var n client.Note
 		select {

@@ -75,6 +75,7 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 const whatNext = `what to try next:
   chat in a browser:     parleyd dev --team
   simulate failures:     go test ./sim -seed=4711
+  break it yourself:     go run ./cmd/parleysim play
   set it up for a team:  docs/tutorial.md
 In the source folder, "go run ./cmd/parleyd" runs the server without installing it.`
 

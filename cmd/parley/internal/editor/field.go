@@ -1,7 +1,26 @@
 package editor
 
-// Field is a text with the editing keys of line mode, for a program that reads keys and draws by itself.
-type Field struct{ line lineBuffer }
+import (
+	"strings"
+	"unicode"
+)
+
+// Field is a text with the editing keys of readline, for a program that reads keys and draws by itself.
+type Field struct {
+	line    lineBuffer
+	earlier []lineBuffer // what undo goes back to, the newest last
+	last    change       // a run of one kind is undone as a whole, and a run of cuts is put back as a whole
+}
+
+type change uint8
+
+const (
+	otherChange change = iota
+	typing
+	cutting
+)
+
+const mostUndone = 100
 
 // Text is what the field holds.
 func (f *Field) Text() string { return f.line.text }
@@ -10,49 +29,106 @@ func (f *Field) Text() string { return f.line.text }
 func (f *Field) Pos() int { return f.line.pos }
 
 // MoveTo puts the cursor at pos, or behind the character that pos is in.
-func (f *Field) MoveTo(pos int) { f.line.moveTo(pos) }
+func (f *Field) MoveTo(pos int) { f.edit(otherChange, func() { f.line.moveTo(pos) }) }
 
-// Set replaces the text, and puts the cursor at its end.
-func (f *Field) Set(text string) { f.line.set(text) }
+// Set replaces the text, and puts the cursor at its end. That cannot be undone.
+func (f *Field) Set(text string) {
+	f.line.set(text)
+	f.earlier, f.last = nil, otherChange
+}
 
 // Clear empties the field. Ctrl+Y brings the text back.
-func (f *Field) Clear() { f.line.remove(0, len(f.line.text)) }
+func (f *Field) Clear() { f.edit(otherChange, func() { f.line.remove(0, len(f.line.text)) }) }
 
 // Insert adds a text at the cursor.
-func (f *Field) Insert(text string) { f.line.insert(text) }
+func (f *Field) Insert(text string) { f.edit(typing, func() { f.line.insert(text) }) }
 
 // Replace puts a text in the place of what stands between from and the cursor.
 func (f *Field) Replace(from int, text string) {
-	f.line.text = f.line.text[:from] + text + f.line.text[f.line.pos:]
-	f.line.moveTo(from + len(text))
+	f.edit(otherChange, func() {
+		f.line.text = f.line.text[:from] + text + f.line.text[f.line.pos:]
+		f.line.moveTo(from + len(text))
+	})
+}
+
+// fieldKeys do the same as in line mode.
+var fieldKeys = map[string]action{
+	"left": keyLeft, "ctrl+b": keyLeft, "right": keyRight,
+	"home": keyHome, "ctrl+a": keyHome, "end": keyEnd, "ctrl+e": keyEnd,
+	"backspace": keyErase, "shift+backspace": keyErase, "ctrl+h": keyErase,
+	"delete": keyDelete, "ctrl+d": keyDelete, "ctrl+y": keyPutBack,
 }
 
 // Press does what the key of that name does, if it is one for editing.
 func (f *Field) Press(name string) {
 	switch name {
-	case "left", "ctrl+b":
-		f.line.do(keyLeft)
-	case "right":
-		f.line.do(keyRight)
 	case "ctrl+left", "alt+left", "alt+b":
-		f.line.do(keyWordLeft)
+		f.MoveTo(f.wordBegin())
 	case "ctrl+right", "alt+right", "alt+f":
-		f.line.do(keyWordRight)
-	case "home", "ctrl+a":
-		f.line.do(keyHome)
-	case "end", "ctrl+e":
-		f.line.do(keyEnd)
-	case "backspace", "shift+backspace", "ctrl+h":
-		f.line.do(keyErase)
-	case "delete", "ctrl+d":
-		f.line.do(keyDelete)
-	case "ctrl+w", "alt+backspace", "ctrl+backspace":
-		f.line.do(keyCutWord)
+		f.MoveTo(f.wordEnd())
+	case "ctrl+w": // only this key takes all up to a space
+		f.cutTo(f.line.wordBefore())
+	case "alt+backspace", "ctrl+backspace":
+		f.cutTo(f.wordBegin())
 	case "alt+d":
-		f.line.do(keyCutNextWord)
+		f.cutTo(f.wordEnd())
 	case "ctrl+u":
-		f.line.do(keyCutToHome)
-	case "ctrl+y":
-		f.line.do(keyPutBack)
+		f.cutTo(0)
+	case "ctrl+_", "ctrl+/", "ctrl+shift+-":
+		f.undo()
+	default:
+		f.edit(otherChange, func() { f.line.do(fieldKeys[name]) })
 	}
 }
+
+func (f *Field) edit(kind change, do func()) {
+	before, continues := f.line, kind != otherChange && kind == f.last
+	do()
+	if f.line.text == before.text {
+		f.last = otherChange
+		return
+	}
+	if !continues {
+		f.earlier = append(f.earlier[max(0, len(f.earlier)+1-mostUndone):], before)
+	}
+	f.last = kind
+}
+
+func (f *Field) undo() {
+	if n := len(f.earlier); n > 0 {
+		f.line.text, f.line.pos = f.earlier[n-1].text, f.earlier[n-1].pos
+		f.earlier, f.last = f.earlier[:n-1], otherChange
+	}
+}
+
+// cutTo cuts what is between the cursor and pos.
+func (f *Field) cutTo(pos int) {
+	l, run := &f.line, ""
+	if f.last == cutting {
+		run = l.cut
+	}
+	f.edit(cutting, func() {
+		if pos < l.pos {
+			l.cut = l.delete(pos, l.pos) + run
+		} else if pos > l.pos {
+			l.cut = run + l.delete(l.pos, pos)
+		}
+	})
+}
+
+func (f *Field) wordBegin() int {
+	text := strings.TrimRightFunc(f.Text()[:f.Pos()], betweenWords)
+	return len(strings.TrimRightFunc(text, inWord))
+}
+
+func (f *Field) wordEnd() int {
+	text := strings.TrimLeftFunc(f.Text()[f.Pos():], betweenWords)
+	return len(f.Text()) - len(strings.TrimLeftFunc(text, inWord))
+}
+
+// betweenWords counts only the symbols of ASCII, so no emoji is split.
+func betweenWords(r rune) bool {
+	return unicode.IsSpace(r) || unicode.IsPunct(r) || r <= unicode.MaxASCII && unicode.IsSymbol(r)
+}
+
+func inWord(r rune) bool { return !betweenWords(r) }

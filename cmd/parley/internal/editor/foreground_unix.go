@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -22,6 +24,8 @@ var polite = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
 // terminal has another size; never two at once. A process that is stopped or killed without being asked
 // cannot give the terminal back; enter is called when it goes on.
 func keepTerminal(enter, leave, resized func()) (stop func()) {
+	keepers.Add(1)
+	stayStoppable()
 	c := make(chan os.Signal, 16)
 	signal.Notify(c, slices.Concat(deadly, polite, []os.Signal{syscall.SIGTSTP, syscall.SIGCONT, syscall.SIGWINCH})...)
 	done, ended := make(chan struct{}), make(chan struct{})
@@ -42,9 +46,7 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 					resized()
 				case s == syscall.SIGTSTP:
 					leave()
-					// SIGTSTP does nothing in a Go program that has listened to it once. This one
-					// stops us in the same way: not where no shell could wake us again.
-					syscall.Kill(os.Getpid(), syscall.SIGTTOU)
+					stopSelf()
 					awake = time.After(200 * time.Millisecond)
 				case s == syscall.SIGCONT:
 					awake = nil
@@ -63,9 +65,42 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 		signal.Stop(c)
 		close(done)
 		<-ended
+		keepers.Add(-1)
 	}
 }
 
 // suspendAll is what the terminal itself would do at Ctrl+Z: everything that runs in the foreground is
 // asked to stop, and so are we.
 func suspendAll() { syscall.Kill(0, syscall.SIGTSTP) }
+
+// stopSelf stands in for SIGTSTP, which does nothing in a Go program that has listened to it once. SIGTTOU stops
+// the process in the same way: not where no shell could wake it again.
+func stopSelf() { syscall.Kill(os.Getpid(), syscall.SIGTTOU) }
+
+// keepers counts the calls of keepTerminal that have not been stopped.
+var keepers atomic.Int32
+
+// stayStoppable keeps Ctrl+Z working after keepTerminal has ended. Its goroutine lasts as long as the process.
+var stayStoppable = sync.OnceFunc(func() {
+	c := make(chan os.Signal, 1)
+	signal.Notify(c, syscall.SIGTSTP)
+	go func() {
+		for range c {
+			if keepers.Load() == 0 {
+				stopSelf()
+			}
+		}
+	}()
+})
+
+// Suspend is Ctrl+Z for a program that has given the terminal back. It returns when the process goes on.
+func Suspend() {
+	continued := make(chan os.Signal, 1)
+	signal.Notify(continued, syscall.SIGCONT)
+	defer signal.Stop(continued)
+	suspendAll()
+	select {
+	case <-continued:
+	case <-time.After(time.Second): // no shell could wake the process, so the system has not stopped it
+	}
+}

@@ -1,7 +1,6 @@
 package linemode
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -57,8 +56,7 @@ func (d *Dialogue) Help(Call) []Action {
 		return []Action{hello{d.verbs.sections(InPipes)}}
 	}
 	if d.fullScreen {
-		verbs := slices.DeleteFunc(slices.Clone(d.verbs), func(v Verb) bool { return v.name() == "" })
-		return []Action{say{text: verbs.sections(ForAdministrators)}}
+		return []Action{say{text: d.withTypedMark(d.verbs.screenHelp())}}
 	}
 	return []Action{say{text: d.verbs.Help(), hang: helpColumn}}
 }

@@ -55,7 +55,10 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 	whole, first := wordBefore(line, pos)
 	front, mark, word := splitWord(whole)
 	var fit []string
+	inMessage := d.fullScreen && d.verbBefore(line[:pos]).Do == nil // in line mode, a leading @NAME changes the recipient
 	switch {
+	case mark == "" && inMessage && word != "" && !chat.IsRoom(word):
+		mark, fit = "@", names(word)
 	case mark == "":
 		var completes bool
 		if fit, completes = d.bareCompletions(line[:pos], front, word, names); !completes {

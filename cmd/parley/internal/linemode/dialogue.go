@@ -66,6 +66,7 @@ type Dialogue struct {
 	notify cluster.NotifyRules // the shell sets them before messages come
 
 	fullScreen bool // a Screen shows the messages, and has keys of its own
+	lastCall   Call // behind a Screen, the hints of a command go by how it was typed
 
 	verbs Verbs
 	sent  pendingSends
@@ -385,6 +386,9 @@ func (d *Dialogue) failure(err error, words string) []Action {
 
 // Invalid refuses a line. hint is for people: what to type instead.
 func (d *Dialogue) Invalid(line, hint string) []Action {
+	if d.fullScreen {
+		return []Action{fail{d.withTypedMark(hint), problem.Usage("%q is not a command", line)}}
+	}
 	return append([]Action{fail{invalidCommand, &problem.Error{Exit: exit.Usage, Text: strconv.Quote(line) + " is not a command",
 		Hint: "parley help line-mode"}}}, d.hint("%s", hint)...)
 }

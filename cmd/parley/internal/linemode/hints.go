@@ -17,7 +17,7 @@ import (
 
 // hint is for a terminal; each line of it stands on one of its own.
 func (d *Dialogue) hint(format string, args ...any) []Action {
-	text := fmt.Sprintf(format, args...)
+	text := d.withTypedMark(fmt.Sprintf(format, args...))
 	if !d.terminal || text == "" {
 		return nil
 	}
@@ -90,6 +90,9 @@ func (d *Dialogue) lost(line string) []Action {
 // remedy is what helps against a problem. Where line mode has a verb for a command of the shell, it names the verb.
 func (d *Dialogue) remedy(p *problem.Error) []Action {
 	switch {
+	case d.fullScreen && d.lastCall.Verb == "join" && p.Code == "E_NO_SUCH_ROOM":
+		room := safe.Text(format.Room(strings.TrimSpace(d.lastCall.Rest)))
+		return d.hint(`\create %s makes it, and \rooms lists the others; a private room needs an invitation`, room)
 	case !strings.HasPrefix(p.Hint, "parley "):
 		return d.shellHint(p.Hint)
 	case strings.HasPrefix(p.Hint, "parley room "), strings.HasPrefix(p.Hint, "parley device "), strings.HasPrefix(p.Hint, "parley settings "):

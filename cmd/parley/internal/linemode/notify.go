@@ -29,6 +29,10 @@ func (m *shell) chooseNotice(how string) error {
 	if how == "" {
 		m.notice = last
 	}
+	if m.notice == "" && m.screen != nil { // not saved, because line mode is silent by default
+		m.notice = "bell"
+		return nil
+	}
 	if m.notice == last {
 		return nil
 	}

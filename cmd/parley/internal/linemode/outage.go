@@ -8,6 +8,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/render"
+	"parley/internal/onpanic"
 	"parley/realnet/client"
 )
 
@@ -53,7 +54,7 @@ func (m *shell) learnNames() {
 
 func (m *shell) askNames(link app.Link) {
 	go func() {
-		defer m.forwardPanic()
+		defer onpanic.CleanUp()
 		names := map[string]string{}
 		for _, s := range link.Status(m.ctx) {
 			if s.Err == nil {

@@ -208,6 +208,9 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	case problem.HasCode(err, "E_NO_SUCH_ROOM", "E_NOT_MEMBER", "E_NO_SUCH_USER", "E_BAD_GROUP"):
 		d.lose(l.to)
 		acts = d.failure(err, "")
+	case d.fullScreen && problem.HasCode(err, string(chat.TooLarge)): // the view keeps the text
+		acts = d.failure(TooLarge(l.body), "")
+		text = note{"not sent to " + d.paint.Conversation(l.to) + ": " + safe.Line(l.body, 40)}
 	case p != nil && p.Code == "E_EMPTY":
 		acts = d.failure(err, needBoth)
 	default:

@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
+	"parley/internal/onpanic"
 )
 
 // What the shell of line mode does for rooms.go, and when it moves read marks.
@@ -45,7 +46,7 @@ func (m *shell) markShown() <-chan struct{} {
 	m.dialogue.seen, m.dialogue.seenInThreads, m.marked = nil, nil, done
 	go func() {
 		defer close(done)
-		defer m.forwardPanic()
+		defer onpanic.CleanUp()
 		if before != nil {
 			<-before
 		}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,6 +18,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/onpanic"
 	"parley/realnet/client"
 )
 
@@ -209,7 +208,7 @@ func (s *Screen) IsVerb(word string) bool { return s.verbs.find(word).Do != nil 
 
 // Complete lists what can replace the last word of a line that is typed in a conversation.
 func (s *Screen) Complete(conversation, line string) []string {
-	d := Dialogue{mode: atWork, verbs: s.verbs, to: conversation}
+	d := Dialogue{mode: atWork, verbs: s.verbs, to: conversation, fullScreen: true}
 	return s.shell.completer(d, s.Session.Link)(line, len(line))
 }
 
@@ -248,7 +247,7 @@ func (s *Screen) report() {
 		if d.to != "" && (d.to != p.Ends.Name || d.thread.root != p.Ends.Root) {
 			p.Moves = &Place{d.to, d.toUID, d.thread.root}
 		}
-		d.to, d.thread = "", thread{}
+		d.to, d.thread, d.lastCall = "", thread{}, Call{}
 	case d.mode != atWork && d.mode != busy && !m.asked:
 		p.Prompt, p.Secret = d.prompt()
 		m.asked = true
@@ -295,7 +294,7 @@ func (s *Screen) heard(n client.Note, text string) {
 // a lone server answers some requests. It ends with the link at the latest.
 func (s *Screen) awaitMajority() {
 	m, link := s.shell, s.Session.Link
-	defer m.forwardPanic()
+	defer onpanic.CleanUp()
 	for {
 		reply, err := link.Ask(m.ctx, replica.Whoami{}, false)
 		if reply.Identity != nil {
@@ -317,16 +316,4 @@ func (s *Screen) restored() {
 	}
 	s.queue, s.backlog = nil, 0
 	s.tell(Restored{})
-}
-
-// forwardPanic is deferred by the shell's goroutines. Behind a screen, it panics again on the one that gives the
-// terminal back.
-func (m *shell) forwardPanic() {
-	if m.screen == nil {
-		return
-	}
-	if cause := recover(); cause != nil {
-		stack := debug.Stack()
-		m.tasks.post(func() { panic(fmt.Sprintf("%v\n\n%s", cause, stack)) })
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/onpanic"
 	"parley/realnet/client"
 )
 
@@ -101,7 +102,7 @@ func (m *shell) attach() {
 	}
 	m.using++
 	opening.Go(func() {
-		defer m.forwardPanic()
+		defer onpanic.CleanUp()
 		end := uint64(0)
 		if !terminal {
 			end, _ = m.Session.FeedEnd(ctx)
@@ -329,7 +330,7 @@ func (m *shell) restored() {
 	clear(m.dialogue.sent.acked)
 	if link := m.Link; link != nil {
 		go func() {
-			defer m.forwardPanic()
+			defer onpanic.CleanUp()
 			lines := m.RestoreNews(link)
 			m.tasks.post(func() {
 				for _, line := range lines {

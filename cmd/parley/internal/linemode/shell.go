@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/onpanic"
 	"parley/realnet/client"
 )
 
@@ -120,7 +121,11 @@ func (m *shell) verdict(err error) error {
 	case left > 0 && errors.Is(err, context.Canceled):
 		return m.Stopped(m.ctx)
 	case left > 0:
-		m.App.Note("%s", render.KeptLine(left))
+		if m.screen != nil {
+			m.App.Note("the outbox keeps %s for the next start; nothing is sent twice", format.Count(left, "message"))
+		} else {
+			m.App.Note("%s", render.KeptLine(left))
+		}
 		return errors.Join(err, &problem.Error{Exit: exit.Unknown, Quiet: true})
 	case errors.Is(err, context.Canceled) && m.StdinIsTerminal() && app.ToldToLeave(m.ctx):
 		return nil
@@ -402,7 +407,7 @@ func (m *shell) say(a say) error {
 func (m *shell) later(do func(context.Context) input) {
 	m.using++
 	go func() {
-		defer m.forwardPanic()
+		defer onpanic.CleanUp()
 		in := do(m.ctx)
 		m.tasks.post(func() {
 			m.step(in)

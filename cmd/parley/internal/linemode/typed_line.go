@@ -53,6 +53,7 @@ func CutWord(s string) (word, rest string) {
 }
 
 func (d *Dialogue) backslash(c Call) []Action {
+	d.lastCall = c
 	switch v := d.verbs.find(c.Verb); {
 	case strings.Contains(c.Line, "\n") && !v.Multiline:
 		return d.Invalid(c.Line, "several lines need a recipient: type @NAME, then paste")

@@ -99,14 +99,19 @@ const helpColumn = 24
 func (list Verbs) sections(last Section) string {
 	var text strings.Builder
 	for s := InPipes; s <= last; s++ {
-		text.WriteString(headings[s])
-		for _, v := range list {
-			if v.Section == s {
-				fmt.Fprintf(&text, "%-*s %s\n", helpColumn-1, "  "+v.Usage, v.Help)
-			}
-		}
+		text.WriteString(headings[s] + list.section(s))
 	}
 	return strings.TrimSuffix(text.String(), "\n")
+}
+
+func (list Verbs) section(s Section) string {
+	var text strings.Builder
+	for _, v := range list {
+		if v.Section == s {
+			fmt.Fprintf(&text, "%-*s %s\n", helpColumn-1, "  "+v.Usage, v.Help)
+		}
+	}
+	return text.String()
 }
 
 // Help is what \help prints at a terminal.

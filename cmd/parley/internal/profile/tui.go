@@ -18,6 +18,7 @@ type SavedPlace struct {
 	Members   int      `json:"members,omitempty"`
 	Root      uint64   `json:"root,omitempty"`
 	Draft     string   `json:"draft,omitempty"`
+	Open      bool     `json:"open,omitempty"` // it was on the screen
 }
 
 func (p *Profile) placesPath() string { return p.Path(fmt.Sprintf("tui.of-%d", p.Device.UID)) }

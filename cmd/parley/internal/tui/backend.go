@@ -113,6 +113,9 @@ func (b servers) directory() (list []listed, _ error) {
 		for _, p := range reply.People.List {
 			list, q.After = append(list, listed{p.Name, p.DisplayName}), p.Name
 		}
+		if !reply.People.More {
+			return list, err
+		}
 	}
 }
 

@@ -27,6 +27,30 @@ type draft struct {
 	about   *event.Event // the message that it quotes, or with editing replaces
 	editing bool
 	before  string // the text that an edit has put aside
+
+	entered []string // the messages and commands of this run, the newest first, each once
+}
+
+const mostEntered = 100
+
+// remember keeps the field's text for recall.
+func (d *draft) remember() {
+	others := slices.DeleteFunc(d.entered, func(text string) bool { return text == d.Text() })
+	d.entered = slices.Insert(others[:min(len(others), mostEntered-1)], 0, d.Text())
+}
+
+// recalled says how many steps back the field's text was entered; 0: it is new.
+func (d *draft) recalled() int { return slices.Index(d.entered, d.Text()) + 1 }
+
+// recall goes back through what was entered, or forward to the empty field. It never replaces a new text.
+func (d *draft) recall(steps int) {
+	switch to := d.recalled() + steps; {
+	case d.recalled() == 0 && d.Text() != "", to > len(d.entered):
+	case to == 0:
+		d.Set("")
+	default:
+		d.Set(d.entered[to-1])
+	}
 }
 
 // cancel ends a quote or an edit.
@@ -50,27 +74,6 @@ func (at place) forShell() linemode.Place {
 	return linemode.Place{Name: at.in.FullName(), UID: at.in.recipient(), Root: at.root}
 }
 
-// command has line mode do a verb in the active place.
-func (m *model) command(line string) {
-	m.output = output{}
-	m.backend.Do(linemode.Command{Place: m.active.forShell(), Line: line})
-}
-
-// parseDraft tells a command from a message. Several lines are a command only if they begin with a verb, and keep a
-// doubled mark, because pasted code often begins with a slash or two.
-func (m *model) parseDraft(text string) (_ string, isCommand bool) {
-	word, _ := linemode.CutWord(text)
-	switch {
-	case strings.IndexAny(word, `\/`) != 0:
-		return text, false
-	case strings.Contains(text, "\n"):
-		return text, m.backend.IsVerb(word[1:])
-	case len(word) > 1 && word[1] == word[0]:
-		return text[1:], false
-	}
-	return text, true
-}
-
 // submit is Enter in the field.
 func (m *model) submit() {
 	p, d := m.active, m.draft()
@@ -82,16 +85,24 @@ func (m *model) submit() {
 		m.command(`\join ` + p.in.Name)
 	case strings.TrimSpace(text) == "":
 	case isCommand:
-		d.Clear()
-		m.command(text)
+		m.typedCommand(d)
 	case p.in.Name == "":
 		m.brief("Choose a conversation first, with Ctrl+K.")
 	case textinput.CheckBody(text) != nil:
-		m.fail(textinput.CheckBody(text))
+		m.output = output{}
+		m.refuseText(text, textinput.CheckBody(text))
 	default:
 		text = m.withAccountNames(text, "")
 		m.confirmPartner(func() { m.confirmReach(p.in, text, func() { m.send(p, text) }) })
 	}
+}
+
+// refuseText is fail for the text of a message.
+func (m *model) refuseText(text string, err error) {
+	if problem.HasCode(err, string(chat.TooLarge)) {
+		err = linemode.TooLarge(text)
+	}
+	m.fail(err)
 }
 
 func (c *conversation) canJoin() bool {
@@ -165,7 +176,8 @@ func (m *model) send(p *pane, text string) {
 		c.ReplyTo = d.about.Seq
 	}
 	m.outgoing = append(m.outgoing, &outgoing{Send: c, id: m.backend.Send(c), from: p.place, after: p.in.Last})
-	*d, m.output, m.typedAt, p.hasNew = draft{}, output{}, time.Time{}, false
+	d.remember()
+	*d, m.output, m.typedAt, p.hasNew = draft{entered: d.entered}, output{}, time.Time{}, false
 	m.saving.due = true
 	p.toEnd()
 	m.tellOfNames(p.in.FullName(), text)
@@ -218,9 +230,10 @@ func (m *model) answered(a linemode.Answered) {
 func (m *model) saveEdit(at place, d *draft) {
 	e, text, in := *d.about, d.Text(), at.in.FullName()
 	if err := textinput.CheckBody(text); err != nil {
-		m.fail(err)
+		m.refuseText(text, err)
 		return
 	}
+	d.remember()
 	d.cancel()
 	if old, _ := event.CutFiles(e.Body, e.Files); old == text {
 		return
@@ -229,8 +242,8 @@ func (m *model) saveEdit(at place, d *draft) {
 	m.tellOfNames(in, text)
 	m.do(func() error { return m.backend.revise(in, e.Seq, text) }, func(err error) {
 		if err != nil {
-			m.fail(err)
-			m.print("not saved: " + safe.Text(text))
+			m.refuseText(text, err)
+			m.print("not saved, but Ctrl+P brings it back: " + safe.Line(text, 40))
 		}
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 )
 
@@ -149,19 +148,25 @@ func (m *model) shown() []*conversation {
 
 func (m *model) muted(c *conversation) bool { return m.list.rules.Level(c.ID) == chat.NotifyNothing }
 
-// urgency is 2 for what is meant for this account, 1 for other unread messages, and else 0.
+// The urgencies of a conversation.
+const (
+	nothingNew = iota
+	forAnybody // unread messages in a room
+	forMe      // a mention or a direct message
+)
+
 func (m *model) urgency(c *conversation) int {
 	switch {
 	case !c.Member:
-		return 0
+		return nothingNew
 	case c.Mentions > 0:
-		return 2
+		return forMe
 	case c.unread() == 0 || m.muted(c):
-		return 0
+		return nothingNew
 	case chat.IsRoom(c.Name):
-		return 1
+		return forAnybody
 	}
-	return 2
+	return forMe
 }
 
 func (m *model) openFirst() {
@@ -223,7 +228,8 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 		switch {
 		case !slices.Contains(m.dialogs, waiting):
 		case err != nil:
-			waiting.title, waiting.note = "Cannot open "+m.label(name), safe.Text(problem.From(err).Text)
+			m.close(waiting)
+			m.offerDestinations("Go to: "+oneLine(problem.From(err).Text), format.WithoutMe(name, m.paint.Me))
 		default:
 			m.close(waiting)
 			open(m.merge(s))
@@ -278,7 +284,7 @@ func (m *model) openNeighbour(step int) {
 // visited lately come behind the others, so a conversation that is left half read does not hold the key.
 func (m *model) openNextUnread() {
 	unread := slices.DeleteFunc(m.shown(), func(c *conversation) bool {
-		return c == m.main.in || c.unread() == 0 || m.urgency(c) == 0
+		return c == m.main.in || c.unread() == 0 || m.urgency(c) == nothingNew
 	})
 	rank := func(c *conversation) int {
 		i := slices.IndexFunc(m.recent, func(p *pane) bool { return p.in == c && p.halfRead })

@@ -17,6 +17,8 @@ type dialog struct {
 	note  string // stands where there are no items
 	field editor.Field
 
+	enterDoes string // for the key line, where "ok" would mislead
+
 	height int // how many rows it keeps for items, so that the screen stays still while they change
 	items  []item
 	chosen int

@@ -7,6 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/safe"
 )
 
@@ -83,7 +84,7 @@ func (m *model) paste(text string) {
 	text = cleanLines(text)
 	switch d := m.dialog(); {
 	case len(text) > mostPasted:
-		m.print("That is too long to paste. Ctrl+O sends a file.")
+		m.fail(linemode.TooLarge(text))
 	case d == nil:
 		m.active.selected = 0
 		m.draft().Insert(text)

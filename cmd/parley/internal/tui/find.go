@@ -27,10 +27,13 @@ type destination struct {
 	name, about string // without case and accents
 }
 
-// askWhereTo offers the account's conversations at once, and other rooms and people when they have come.
-func (m *model) askWhereTo() {
+func (m *model) askWhereTo() { m.offerDestinations("Go to", "") }
+
+// offerDestinations offers the account's conversations at once, and other rooms and people when they have come.
+func (m *model) offerDestinations(title, typed string) {
 	all := m.destinations()
-	d := &dialog{title: "Go to", height: shortList, note: "Nothing matches. Enter tries the name; ada,bob is a group."}
+	d := &dialog{title: title, height: shortList, note: "Nothing matches. Enter tries the name; ada,bob is a group."}
+	d.field.Set(typed)
 	d.filter = func(text string) []item { return matching(all, text) }
 	d.entered = func(text string) {
 		m.close(d)

@@ -35,9 +35,9 @@ func (m *model) bindings() []binding {
 	case d != nil:
 		return append(m.dialogKeys(d), m.terminalKeys()...)
 	case m.active.selected != 0:
-		return slices.Concat(m.messageKeys(), m.movingKeys(), m.terminalKeys())
+		return slices.Concat(m.outputKeys(), m.messageKeys(), m.movingKeys(), m.terminalKeys())
 	}
-	return slices.Concat(m.fieldKeys(), m.movingKeys(), m.terminalKeys())
+	return slices.Concat(m.outputKeys(), m.fieldKeys(), m.movingKeys(), m.terminalKeys())
 }
 
 func (m *model) press(k tea.KeyPressMsg) {
@@ -48,13 +48,24 @@ func (m *model) press(k tea.KeyPressMsg) {
 		}
 	}
 	switch d := m.dialog(); {
+	case d != nil && d.kind == yesOrNo:
+		m.dismiss()
 	case d != nil:
 		d.typeKey(k)
-	case m.active.selected == 0:
+	case m.active.selected == 0 || k.Text != "":
+		m.active.selected = 0
 		typeInto(&m.draft().Field, k)
 		if k.Text != "" {
 			m.announceTyping()
 		}
+	}
+}
+
+func (m *model) outputKeys() []binding {
+	shown, hide := len(m.layout.output) > 0, func() { m.output = output{} }
+	return []binding{
+		bind("esc", "", "", "", hide).when(shown),
+		bind("q", "", "", "", hide).when(shown && m.output.isHelp && m.draft().Text() == ""),
 	}
 }
 
@@ -72,7 +83,8 @@ func (m *model) fieldKeys() []binding {
 		bind("ctrl+j alt+enter shift+enter", "^J", "new line", "new line; also Alt+Enter", func() { d.Insert("\n") }).
 			when(!empty),
 		bind("tab", "Tab", "", `complete @name, #room, :emoji or commands`, m.completion.next).when(!empty),
-		bind("esc", "", "", "", func() { m.output = output{} }).when(len(m.layout.output) > 0),
+		bind("ctrl+p ctrl+up", "^P", "", "what you typed here before; ^N goes forward", func() { d.recall(1) }),
+		bind("ctrl+n ctrl+down", "", "", "", func() { d.recall(-1) }).when(d.recalled() > 0),
 		bind("esc", "Esc", "cancel", "", d.cancel).when(d.about != nil),
 		bind("esc", "Esc", "close", "close the output, the quote or the thread", m.closeThread).
 			when(m.thread != nil && d.about == nil),
@@ -83,30 +95,30 @@ func (m *model) fieldKeys() []binding {
 		bind("ctrl+c", "^C", "stop", "", m.backend.Interrupt).when(m.state.Transfer),
 		bind("ctrl+c", "^C", "", "clear the field; ^Y brings the text back", d.Clear).when(!empty),
 		bind("ctrl+c", "", "", "", func() { m.brief("Ctrl+Q leaves.") }), // it may be meant for a transfer that just ended
-		bind("ctrl+d", "", "", "", m.leave).when(empty),
+		bind("ctrl+d", "^D", "", "leave, if the field is empty", m.leave).when(empty),
 	}
 }
 
+// messageKeys has no letters: people press ↑ out of habit and type on, and no word may change a message.
 func (m *model) messageKeys() []binding {
 	p, e := m.active, *cmp.Or(m.selection(), &event.Event{})
 	on := func(do func(event.Event)) func() { return func() { do(e) } }
 	hasText := e.Seq != 0 && !e.Unsent() && !e.Notice
 	return []binding{
 		bind("ctrl+c", "^C", "stop", "", m.backend.Interrupt).when(m.state.Transfer),
-		bind("esc ctrl+c", "Esc", "back", "back to the field", func() { p.selected = 0 }),
-		bind("up k", "↑ ↓", "", "select another; also k and j", func() { p.moveSelection(-1) }),
-		bind("down j", "", "", "", func() { p.moveSelection(1) }),
-		bind("t enter", "t", "thread", "open its thread; also Enter", on(m.replyInThread)).
+		bind("esc ctrl+c", "Esc", "back", "back to the field; typing does that too", func() { p.selected = 0 }),
+		bind("up", "↑ ↓", "", "select another", func() { p.moveSelection(-1) }),
+		bind("down", "", "", "", func() { p.moveSelection(1) }),
+		bind("enter", "Enter", "thread", "open its thread", on(m.replyInThread)).
 			when(e.Seq != 0 && !e.Notice && p.root == 0),
-		bind("s", "s", "save", "save its files in the current folder", on(m.saveFiles)).when(len(e.Files) > 0),
-		bind("r", "r", "reply", "reply with a quote", on(m.replyWithQuote)).when(hasText),
-		bind("+ :", "+", "react", "add or remove a reaction", on(m.askForReaction)).when(hasText),
-		bind("e", "e", "edit", "edit it", on(m.edit)).when(hasText && e.Own()),
-		bind("d delete", "d", "take back", "take it back", on(m.takeBack)).when(hasText && e.Own()),
-		bind("c", "c", "copy", "copy its text", on(m.copyText)).when(hasText),
-		bind("p", "p", "pin", "pin or unpin it", on(m.togglePin)).when(hasText),
+		bind("ctrl+s", "^S", "save", "save its files in the current folder", on(m.saveFiles)).when(len(e.Files) > 0),
+		bind("ctrl+r", "^R", "reply", "reply with a quote", on(m.replyWithQuote)).when(hasText),
+		bind("+", "+", "react", "add or remove a reaction", on(m.askForReaction)).when(hasText),
+		bind("ctrl+e", "^E", "edit", "edit it", on(m.edit)).when(hasText && e.Own()),
+		bind("ctrl+d delete", "^D", "take back", "take it back", on(m.takeBack)).when(hasText && e.Own()),
+		bind("ctrl+y", "^Y", "copy", "copy its text", on(m.copyText)).when(hasText),
+		bind("ctrl+p", "^P", "pin", "pin or unpin it", on(m.togglePin)).when(hasText),
 		bind("end", "", "", "", p.toEnd),
-		bind("?", "", "", "", m.showHelp),
 	}
 }
 
@@ -134,17 +146,17 @@ func (m *model) terminalKeys() []binding {
 	return []binding{
 		bind("f1", "F1", "help", "", m.showHelp),
 		bind("ctrl+q", "^Q", "leave", "leave, and stay signed in", m.leave),
-		bind("ctrl+z", "^Z", "", "suspend", func() { m.cmds = append(m.cmds, tea.Suspend) }),
+		bind("ctrl+z", "^Z", "", "suspend", func() { m.cmds = append(m.cmds, tea.Exec(suspension{}, nil)) }),
 		bind("ctrl+l", "^L", "", "draw the screen again", func() { m.cmds = append(m.cmds, tea.ClearScreen) }),
 	}
 }
 
 func (m *model) dialogKeys(d *dialog) []binding {
 	if d.kind == yesOrNo {
-		return []binding{bind("y Y", "y", "yes", "", m.accept), bind("n N esc ctrl+c", "n", "no", "", m.dismiss)}
+		return []binding{bind("y Y", "y", "yes", "", m.accept), bind("n", "n", "no", "", m.dismiss)}
 	}
 	return []binding{
-		bind("enter", "Enter", "ok", "", m.accept).when(len(d.items) > 0 || d.entered != nil),
+		bind("enter", "Enter", cmp.Or(d.enterDoes, "ok"), "", m.accept).when(len(d.items) > 0 || d.entered != nil),
 		bind("tab", "Tab", "complete", "", m.completion.next).when(d.completesAs != "" && len(d.items) == 0),
 		bind("down ctrl+n tab", "↑ ↓", "choose", "", func() { d.move(1) }).when(len(d.items) > 0),
 		bind("up ctrl+p shift+tab", "", "", "", func() { d.move(-1) }),
@@ -174,7 +186,7 @@ func (m *model) turnPage(step int) {
 }
 
 func (m *model) showHelp() {
-	m.output = output{}
+	m.output = output{isHelp: true}
 	section := func(title string, list []binding) {
 		m.print(bold(title))
 		for _, b := range list {
@@ -187,7 +199,7 @@ func (m *model) showHelp() {
 	section("Anywhere (^ is Ctrl)", append(m.movingKeys(), m.terminalKeys()...))
 	section("While you write", m.fieldKeys())
 	section("With a message selected", m.messageKeys())
-	m.print(`\help lists the commands. Hold Shift to select text with the mouse.`)
+	m.print(`/help lists the commands. Hold Shift to select text with the mouse.`)
 }
 
 const keyGap = "  "

@@ -27,7 +27,7 @@ type model struct {
 	blurred       bool // the terminal has reported that it has no focus
 
 	list   conversationList
-	first  string  // the conversation that was named on the command line
+	first  string  // the conversation that was named on the command line, or else was open last time
 	main   *pane   // never nil. Its conversation has no name until one is open
 	thread *pane   // nil, or a thread of main's conversation
 	active *pane   // main or thread: the one that gets the keys

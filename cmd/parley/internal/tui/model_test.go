@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/onpanic"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden screens anew")
@@ -45,8 +46,9 @@ func TestGoldenScreens(t *testing.T) {
 		width, height int
 		keys          string
 	}{
-		{120, 36, "up up up t"}, {80, 24, ""}, {80, 24, "up up up t @b"}, {40, 16, "up up up t"}, {80, 24, "^k"},
+		{120, 36, "up up up enter"}, {80, 24, ""}, {80, 24, "up up up enter @b"}, {40, 16, "up up up enter"}, {80, 24, "^k"},
 		{80, 24, "^n"}, {80, 24, "^g"}, {80, 24, "up"}, {80, 24, "f1"}, {40, 16, "hello enter"}, {19, 5, ""},
+		{80, 8, "up up up enter f1"}, {55, 12, ""},
 	} {
 		w := sampleTeam(t).start(c.width, c.height)
 		w.press(c.keys)
@@ -68,27 +70,37 @@ func TestGoldenScreens(t *testing.T) {
 // Keys give the commands that they stand for, and no others.
 func TestKeysGiveCommands(t *testing.T) {
 	for keys, want := range map[string]string{
-		"hi enter":                    "#general 0 0 hi",
-		"up up r hi enter":            "#general 3 0 hi",
-		"up up up t hi enter":         "#general 1 1 hi",
-		"^k robert enter hi enter":    "bob 0 0 hi",
-		"^k nobody enter hi enter":    "",
-		"a ^n b ^k gen enter c enter": "#general 0 0 ac",
-		"@b tab tab hi enter":         "#general 0 0 @bob hi",
-		"a ^x enter":                  "#general 0 0 a\nmore",
-		"//etc enter":                 "#general 0 0 /etc",
-		"a up e ! enter enter":        "revise #general 4 thanks!; #general 0 0 a",
-		"up d y":                      "revise #general 4",
-		"up d enter n":                "",
-		"up up d y e":                 "",
-		"up + tada enter":             "react #general 4 🎉 false",
-		"up up up + enter":            "react #general 1 ❤️ true",
-		"up up s":                     `#general 0 \download 3`,
-		"up up up t ^o a.txt enter":   `#general 1 \upload a.txt`,
-		"^f log enter down enter p":   `#ops 0 \pin 1`,
-		"@channel enter n":            "",
-		"@channel enter y":            "#general 0 0 @channel",
-		`\send ^j bob enter`:          "#general 0 \\send\nbob",
+		"hi enter":                           "#general 0 0 hi",
+		"up up ^r hi enter":                  "#general 3 0 hi",
+		"up up up enter hi enter":            "#general 1 1 hi",
+		"^k robert enter hi enter":           "bob 0 0 hi",
+		"^k nobody enter hi enter":           "",
+		"a ^n b ^k gen enter c enter":        "#general 0 0 ac",
+		"@b tab tab hi enter":                "#general 0 0 @bob hi",
+		"a ^x enter":                         "#general 0 0 a\nmore",
+		"//etc enter":                        "#general 0 0 /etc",
+		"a up ^e ! enter enter":              "revise #general 4 thanks!; #general 0 0 a",
+		"up ^d y":                            "revise #general 4",
+		"up ^d enter n":                      "",
+		"up up ^d y e":                       "",
+		"up + tada enter":                    "react #general 4 🎉 false",
+		"up up up + enter":                   "react #general 1 ❤️ true",
+		"up up ^s":                           `#general 0 \download 3`,
+		"up up up enter ^o a.txt enter":      `#general 1 \upload a.txt`,
+		"^f log enter down enter ^p y":       `#ops 0 \pin 1`,
+		"up ^d e y":                          "",
+		"up / s e n d enter":                 "#general 0 /send",
+		"up + 1 enter":                       "react #general 4 👍 false",
+		"/msg enter":                         "#general 0 /send",
+		"/tmp enter ^a / enter":              "#general 0 /tmp; #general 0 0 /tmp",
+		"/query enter bob enter hi enter":    "bob 0 0 hi",
+		"^k zzz enter ^u bob enter hi enter": "bob 0 0 hi",
+		"a enter b enter ^p ^p ^n ! enter":   "#general 0 0 a; #general 0 0 b; #general 0 0 b!",
+		"a enter new ^p enter":               "#general 0 0 a; #general 0 0 new",
+		"f1 q q enter":                       "#general 0 0 q",
+		"@channel enter n":                   "",
+		"@channel enter y":                   "#general 0 0 @channel",
+		`\send ^j bob enter`:                 "#general 0 \\send\nbob",
 	} {
 		w := sampleTeam(t)
 		w.room(general).Members = 50
@@ -182,7 +194,7 @@ func TestHistoryLoadsWhileScrolling(t *testing.T) {
 // After a restore, a reply that was begun goes neither into another thread nor into the conversation.
 func TestRestoreLeavesThread(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
-	w.press("up up up t begun")
+	w.press("up up up enter begun")
 	w.tell(linemode.Restored{})
 	w.press("rest enter")
 	w.sees("other numbers now: begun", 1)
@@ -194,7 +206,9 @@ func TestRestoreLeavesThread(t *testing.T) {
 // A click opens a conversation or a thread, or presses a key of the last line.
 func TestMouse(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
-	for _, c := range [][2]string{{"1 reply", "Reply in the thread"}, {"#ops", "Message #ops"}, {"go to", "Go to"}, {"Röbert", "Message bob"}} {
+	for _, c := range [][2]string{
+		{"1 reply", "Reply in the thread"}, {"#ops", "Message #ops"}, {"go to", "Go to"}, {"Röbert", "Message bob"},
+	} {
 		before, _, _ := strings.Cut(w.screen(), c[0])
 		x := ansi.StringWidth(before[strings.LastIndex(before, "\n")+1:])
 		w.tell(tea.MouseClickMsg{X: x, Y: strings.Count(before, "\n"), Button: tea.MouseLeft})
@@ -238,7 +252,7 @@ func TestConversationFollowsBesideThread(t *testing.T) {
 	for range 20 {
 		w.post(general, "ada", event.Event{Body: strings.Repeat("word ", 16)})
 	}
-	w.start(120, 24).press("up t")
+	w.start(120, 24).press("up enter")
 	w.chatter(general, 1)
 	w.tell()
 	w.sees("line 21.", 1)
@@ -261,4 +275,75 @@ func TestTypedNames(t *testing.T) {
 	w.press("enter")
 	w.sees("ask @bob or @Иван!", 1)
 	w.sees("@Иван reaches nobody", 1)
+}
+
+// A word that is typed after ↑ becomes a message of its own, whatever its first letter.
+func TestTypingAfterUpChangesNoMessage(t *testing.T) {
+	for _, first := range "abcdefghijklmnopqrstuvwxyz:?" {
+		w := sampleTeam(t).start(80, 24)
+		w.press("up " + string(first) + " y enter")
+		w.hasSent(chat.Send{To: "#general", ToUID: 1, Body: string(first) + "y"})
+		if len(w.did) > 0 {
+			t.Errorf("%cy has done %q", first, w.did)
+		}
+	}
+}
+
+// A room that is named without its # is offered.
+func TestUnknownNameOpensThePicker(t *testing.T) {
+	w := newTeam(t).restart("ops")
+	w.sees("there is no ops", 1)
+	w.press("enter")
+	w.sees("Message #ops", 1)
+}
+
+// The title counts a direct message, and a terminal without the sidebar names its author.
+func TestDirectMessageStandsOut(t *testing.T) {
+	w := newTeam(t).start(55, 24)
+	w.chatter(ops, 1)
+	w.chatter(withBob, 2)
+	w.tell()
+	w.sees("bob 2 · unread in 1 more", 1)
+	if title := w.m.View().WindowTitle; title != "(1) Parley" {
+		t.Errorf("the title is %q", title)
+	}
+}
+
+// Sending shows the end, also while the terminal says that it has no focus.
+func TestSendingWithoutFocusShowsTheEnd(t *testing.T) {
+	w := newTeam(t).start(80, 24)
+	w.tell(tea.BlurMsg{})
+	w.chatter(general, 50)
+	w.press("hello enter")
+	w.commit()
+	w.tell()
+	w.sees("hello", 1)
+}
+
+// A text that is too large is refused with its size, and stays in the field.
+func TestTooLargePaste(t *testing.T) {
+	w := newTeam(t).start(120, 24)
+	w.update(tea.PasteMsg{Content: strings.Repeat("some words\n", 9000)})
+	w.update(keyOf("enter"))
+	w.sees("in 9000 lines", 1)
+	w.sees("--lines", 0)
+	w.sees("Message #general", 0)
+}
+
+// A panic on another goroutine, such as the client's, goes on only when the terminal is given back.
+func TestPanicElsewhereRestoresTerminal(t *testing.T) {
+	taken := make(chan struct{})
+	out := &signalling{taken: sync.OnceFunc(func() { close(taken) })}
+	term := newTerminal(newTeam(t).m, func() {}, tea.WithInput(nil), tea.WithOutput(out), tea.WithWindowSize(80, 24))
+	term.Open()
+	defer term.Close()
+	<-taken
+	term.Tell(tea.FocusMsg{}) // returns when the program has finished its start
+	defer func() {
+		if recover() == nil || !strings.Contains(out.String(), ansi.ResetModeAltScreenSaveCursor) {
+			t.Errorf("the panic is lost, or the screen is kept: %q", out.String())
+		}
+	}()
+	defer onpanic.CleanUp()
+	panic("planted by the test")
 }

@@ -12,9 +12,10 @@ import (
 
 // output is what commands have printed. It takes no keys from the field, because it can come at any time.
 type output struct {
-	lines []string
-	brief bool // one line, which stands in the status line for a while if it fits there
-	since time.Time
+	lines  []string
+	brief  bool // one line, which stands in the status line for a while if it fits there
+	since  time.Time
+	isHelp bool // q closes it too, as in a pager
 
 	rows   []string // lines, wrapped for width
 	width  int
@@ -79,6 +80,10 @@ func (m *model) askForShell(p linemode.Printed) {
 	if m.ruler.width(d.title) > m.width/2 {
 		d.title, d.note = "", d.title
 	}
+	if question, wantsY := strings.CutSuffix(p.Prompt, " [y]: "); wantsY {
+		// A single key will not do, because this question can come while somebody types.
+		d.title, d.note, d.enterDoes = "", question+"\nType y and Enter to agree. Anything else cancels.", "answer"
+	}
 	if p.Secret {
 		d.kind = secret
 	}
@@ -93,7 +98,7 @@ func (m *model) askForShell(p linemode.Printed) {
 // drawOutput draws at most height rows.
 func (m *model) drawOutput(width, height int) []string {
 	o := &m.output
-	if len(o.lines) == 0 || o.brief || height < 3 {
+	if len(o.lines) == 0 || o.brief || height < smallestBox {
 		o.hidden = 0
 		return nil
 	}

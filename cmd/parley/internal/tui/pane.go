@@ -91,6 +91,7 @@ func (p *pane) moveTo(seq uint64) {
 // toEnd follows the newest messages, and skips what lies before them.
 func (p *pane) toEnd() {
 	p.top, p.selected, p.skips = position{}, 0, true
+	p.arrivedAt = p.in.Last // without focus nothing becomes read, and the view must stay here all the same
 	if !p.loaded || p.in.Last > p.through+pageSize {
 		p.discard()
 	}

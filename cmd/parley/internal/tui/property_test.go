@@ -53,7 +53,7 @@ type session struct {
 
 var (
 	anyKeys = strings.Fields(`enter enter enter enter esc esc esc tab up up up down left backspace pgup pgdown end f1
-		alt+up alt+down ^k ^n ^f ^g ^t ^o ^x ^j ^c ^y ^w t t r e d y + c s p @b \`)
+		alt+up alt+down ^k ^n ^f ^g ^t ^o ^x ^j ^c ^y ^w ^r ^e ^d ^s ^p ^_ y + q @b \`)
 	anyTexts = []string{hostile, "❤️ ", "👩‍👧", "🇨🇭", "1️⃣", "👍🏽", "東京", "e\u0301", "\u0301", "\u200d", "\t", "\n", "\n> ",
 		"```", "*bold words* ", "https://example.com/" + strings.Repeat("x", 50), "some words "}
 )

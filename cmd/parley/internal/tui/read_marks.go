@@ -41,7 +41,7 @@ func (m *model) noteShown(p *pane) {
 	if m.blurred && unread != 0 && !p.skips {
 		p.hasNew, p.newAfter = true, p.read
 	}
-	if !p.loaded || m.blurred || len(m.dialogs) > 0 {
+	if !p.loaded || m.blurred || len(m.dialogs) > 0 || p.height == 0 {
 		p.skips = p.skips && !p.loaded
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/signal"
 	"sync"
@@ -19,6 +20,7 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
@@ -26,6 +28,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
+	"parley/internal/onpanic"
 )
 
 func init() { hideterm.Restore() }
@@ -78,7 +81,9 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	}
 	t := newTerminal(m, ended, tea.WithInput(s.Stdin), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
 	context.AfterFunc(ctx, t.quit) // the shell may be waiting for a server
+	io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
+	io.WriteString(s.Stdout, restoreTitle)
 	s.Warn("the last changes to drafts are lost", notSaved)
 	if errors.Is(t.err, tea.ErrProgramPanic) {
 		return &problem.Error{Exit: exit.Bug, Text: "the screen has crashed", Hint: "this is a bug; the outbox is kept"}
@@ -87,6 +92,21 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 		return err
 	}
 	return cmp.Or(err, t.err)
+}
+
+// These use the terminal's stack of titles. Bubble Tea would leave the title empty.
+const saveTitle, restoreTitle = "\x1b[22;2t", "\x1b[23;2t"
+
+// suspension is Ctrl+Z, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has started the program.
+type suspension struct{}
+
+func (suspension) SetStdin(io.Reader)  {}
+func (suspension) SetStdout(io.Writer) {}
+func (suspension) SetStderr(io.Writer) {}
+
+func (suspension) Run() error {
+	editor.Suspend()
+	return nil
 }
 
 // terminal runs a model in Bubble Tea. It is a linemode.View.
@@ -109,7 +129,9 @@ func newTerminal(m *model, ended func(), options ...tea.ProgramOption) *terminal
 func (t *terminal) Open() {
 	done := make(chan struct{})
 	t.running.Go(func() {
+		unset := onpanic.Set(sync.OnceFunc(func() { _ = t.program.ReleaseTerminal() }))
 		_, t.err = t.program.Run()
+		unset()
 		close(done)
 		t.ended()
 	})

@@ -30,6 +30,9 @@ func (m *model) resume(saved []profile.SavedPlace) {
 			named[s.Name] = &conversation{Summary: summary, label: m.label(s.Name), savedAs: s.Recipient}
 			m.list.all = append(m.list.all, named[s.Name])
 		}
+		if s.Open && m.first == "" {
+			m.first = s.Name
+		}
 		if s.Draft != "" {
 			m.draftAt(place{named[s.Name], s.Root}).Set(s.Draft)
 		}
@@ -64,7 +67,9 @@ func (at place) saved(draft string) profile.SavedPlace {
 func (m *model) toSave() (list []profile.SavedPlace) {
 	for _, c := range m.list.all {
 		if c.Member && !c.Archived && (c.ID != 0 || c.savedAs != 0) {
-			list = append(list, place{in: c}.saved(""))
+			s := place{in: c}.saved("")
+			s.Open = c == m.main.in
+			list = append(list, s)
 		}
 	}
 	firstDraft := len(list)

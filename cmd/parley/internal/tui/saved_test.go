@@ -34,11 +34,12 @@ func (w *team) hasSent(want ...chat.Send) {
 // Each draft comes back in its place. An edit does not, and neither does a text that was sent a moment ago.
 func TestDraftsSurviveAKill(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
-	w.press("up up up t text-1 esc text-2 up e ! ^k bob enter text-3")
+	w.press("up up up enter text-1 esc text-2 up ^e ! ^k bob enter text-3")
 	w.update(keyOf("enter"))
 	w.drain()
 	w.sent = nil
-	w.restart("").press("up up up t enter esc enter ^k bob enter enter")
+	w.restart("").sees("Message bob", 1)
+	w.press("^k gen enter up up up enter enter esc enter ^k bob enter enter")
 	w.hasSent(chat.Send{To: "#general", ToUID: 1, Body: "text-1", ReplyTo: 1, Placement: chat.InThread},
 		chat.Send{To: "#general", ToUID: 1, Body: "text-2"})
 }

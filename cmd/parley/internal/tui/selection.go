@@ -69,11 +69,11 @@ func (m *model) copyText(e event.Event) {
 func (m *model) saveFiles(e event.Event) { m.command(fmt.Sprint(`\download `, e.Seq)) }
 
 func (m *model) togglePin(e event.Event) {
-	verb := `\pin `
+	verb, question := `\pin `, "Pin this message for everybody?"
 	if e.Activity != nil && e.Activity.PinnedBy != "" {
-		verb = `\unpin `
+		verb, question = `\unpin `, "Unpin this message for everybody?"
 	}
-	m.command(fmt.Sprint(verb, e.Seq))
+	m.confirm(question, func() { m.command(fmt.Sprint(verb, e.Seq)) })
 }
 
 // askForReaction offers the message's own reactions first. Choosing one that the account has given removes it.
@@ -109,6 +109,8 @@ func emojiNames(typed string) []string {
 	switch {
 	case typed == "":
 		return []string{"+1", "heart", "joy", "tada", "eyes", "white_check_mark", "pray"}
+	case typed == "1": // the + has opened the list
+		return []string{"+1"}
 	case !safe.PlainASCII(typed): // the emoji itself
 		return []string{typed}
 	}

@@ -75,7 +75,7 @@ func (m *model) addSection(entries []item, title string, list []*conversation, t
 		switch {
 		case c == m.main.in:
 			m.layout.currentY = len(entries)
-		case m.urgency(c) > 0:
+		case m.urgency(c) != nothingNew:
 			it.left = bold(it.left)
 		case m.muted(c):
 			it.left = faint(it.left)
@@ -99,7 +99,7 @@ func (m *model) outOfSight(arrow string, list []*conversation) string {
 	unread, paint := 0, bold
 	for _, c := range list {
 		unread += min(1, m.urgency(c))
-		if m.urgency(c) > 1 {
+		if m.urgency(c) == forMe {
 			paint = urgent
 		}
 	}

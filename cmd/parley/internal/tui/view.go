@@ -33,6 +33,7 @@ const (
 	threePanesFrom      = 110
 	bottomRows          = 2
 	paneFrame           = 2 // the title above the messages, and the row below them
+	smallestBox         = 3 // one row in its frame
 )
 
 func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }
@@ -47,7 +48,7 @@ func (m *model) arrange() {
 		l.sidebar = min(30, max(22, m.width/5))
 		l.entries = m.sidebarEntries(height)
 	}
-	width, forPanes := m.width-l.sidebar, paneFrame+4
+	width, forPanes := m.width-l.sidebar, min(paneFrame+1+smallestBox, height-smallestBox)
 	if d := m.dialog(); d != nil {
 		l.dialog, forPanes = m.drawDialog(d, width, height-paneFrame), paneFrame
 	}
@@ -69,7 +70,7 @@ func (m *model) placePane(p *pane, x, width int) {
 	if m.dialog() == nil {
 		field = m.drawDraft(p, max(1, (l.paneHeight-paneFrame-2)/3))
 	}
-	p.height = l.paneHeight - paneFrame - len(field.lines)
+	p.height = max(0, l.paneHeight-paneFrame-len(field.lines))
 	l.panes, l.fields = append(l.panes, p), append(l.fields, field)
 }
 
@@ -109,9 +110,9 @@ func (at place) placeholder() string {
 }
 
 func (m *model) View() tea.View {
-	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion}
+	v := tea.View{AltScreen: true, ReportFocus: true, MouseMode: tea.MouseModeCellMotion, WindowTitle: m.windowTitle()}
 	if m.tooSmall() {
-		v.Content = m.ruler.cut("Too small", m.width)
+		v.Content = m.ruler.cut(fmt.Sprintf("Needs %d×%d or more", minWidth, minHeight), m.width)
 		return v
 	}
 	l := &m.layout
@@ -148,7 +149,7 @@ func (m *model) cursor() *tea.Cursor {
 	}
 	for i, p := range l.panes {
 		if at := l.fields[i].cursor; at != nil {
-			return tea.NewCursor(p.x+at.X, p.height+paneFrame+at.Y)
+			return tea.NewCursor(p.x+at.X, l.paneHeight-len(l.fields[i].lines)+at.Y)
 		}
 	}
 	return nil
@@ -177,7 +178,8 @@ func (m *model) drawPane(p *pane, field sheet) []string {
 	for i := range lines {
 		lines[i] = m.ruler.fit(lines[i], p.width)
 	}
-	return append(lines, field.lines...)
+	above := m.layout.paneHeight - len(field.lines) // in a very low terminal, the output leaves only the field
+	return append(lines[:above], field.lines...)
 }
 
 func (m *model) title(p *pane) string {
@@ -237,21 +239,52 @@ func (m *model) statusLine() string {
 	if n := count(m.outgoing, func(o *outgoing) bool { return o.seq == 0 }); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d pending", n))
 	}
-	unread := count(m.list.all, func(c *conversation) bool { return c != m.main.in && m.urgency(c) > 0 })
-	switch {
+	switch unread := m.unreadElsewhere(); {
 	case m.state.Trouble != "":
 	case m.state.Busy != "":
 		parts = append(parts, m.state.Busy)
 	case m.output.brief:
 		parts = append(parts, m.output.lines[0])
-	case m.layout.sidebar == 0 && unread > 0:
-		parts = append(parts, bold(fmt.Sprintf("unread in %d more", unread)))
+	case m.layout.sidebar == 0 && unread != "":
+		parts = append(parts, unread)
 	case m.list.rules.SilentAt(m.now):
 		parts = append(parts, faint("notifications paused"))
 	}
 	news := " " + strings.Join(parts, " · ")
 	connection = m.ruler.cut(connection, max(m.width/5, m.width-m.ruler.width(news)-2))
 	return m.ruler.spread(news, " "+connection+" ", m.width)
+}
+
+// unreadElsewhere stands in for the sidebar. It names the newest conversation with something for this account.
+func (m *model) unreadElsewhere() string {
+	var newest *conversation
+	unread := 0
+	for _, c := range m.list.all {
+		if c == m.main.in || m.urgency(c) == nothingNew {
+			continue
+		}
+		unread++
+		if m.urgency(c) == forMe && (newest == nil || c.LastIndex > newest.LastIndex) {
+			newest = c
+		}
+	}
+	var parts []string
+	if newest != nil {
+		parts = append(parts, urgent(m.ruler.cut(newest.label, m.width/3))+" "+m.badge(newest))
+		unread--
+	}
+	if unread > 0 {
+		parts = append(parts, bold(fmt.Sprintf("unread in %d more", unread)))
+	}
+	return strings.Join(parts, " · ")
+}
+
+// windowTitle counts the conversations with a mention or a direct message.
+func (m *model) windowTitle() string {
+	if n := count(m.list.all, func(c *conversation) bool { return m.urgency(c) == forMe }); n > 0 {
+		return fmt.Sprintf("(%d) Parley", n)
+	}
+	return "Parley"
 }
 
 func count[T any](list []T, fits func(T) bool) (n int) {

@@ -89,7 +89,8 @@ func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Acco
 				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
 					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options, a.LastRefusal}
 				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
-				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, safe.Text(remark))))
+				line := fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  ", safe.Text(u.Name), u.Role, u.State, u.Devices)
+				r.Add(u, strings.TrimSpace(line+safe.Text(remark)))
 				if s.StdoutIsTerminal() {
 					addBotDetails(&r, a)
 				}

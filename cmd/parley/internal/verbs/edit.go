@@ -177,7 +177,8 @@ func revise(m messageRef, body string) cluster.Job {
 		} else if problem.HasCode(err, string(chat.TooLate)) {
 			explainTooLate(ctx, s, problem.From(err), messageRef{name: name, seq: seq}, body == "")
 		}
-		r := cluster.Decided(reply, render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq},
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq}
+		r := cluster.Decided(reply, receipt,
 			fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text))
 		r.Notes = notes
 		return r, err

@@ -266,6 +266,9 @@ func eraseUser(p chat.Preview) cluster.Job {
 // typedDelete is \delete. A line that may mean --erase is never taken for a plain deletion, after which only an administrator could erase.
 func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
+		if d.FullScreen() && strings.TrimSpace(c.Rest) != "" {
+			return d.Invalid(c.Line, `\unsend N takes a message back; \delete alone deletes your account`)
+		}
 		return d.RunAndDelete(warnOfOwnDeletion, c)
 	}
 	words, given := cutConsent(c.Rest)

@@ -164,7 +164,12 @@ func typedMe(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case word == photoWord && text != "":
 		return typedPhoto(d, c, text)
 	case text == "" || !slices.ContainsFunc(profileParts, func(part profilePart) bool { return part.word == word }):
-		return d.Invalid(c.Line, `it is \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`)
+		hint := `it is \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`
+		if d.FullScreen() {
+			hint = `\me sends no action; write _waves_ for italics. It changes your profile:` + "\n" +
+				`\me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE`
+		}
+		return d.Invalid(c.Line, hint)
 	case text == "''":
 		text = ""
 	}

@@ -88,7 +88,9 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 		return nil, &problem.Error{Exit: exit.Data, Code: string(chat.BadRetention), Text: err.Error(), Hint: "parley retention --help"}
 	}
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
-		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli(), Pins: true})
+		p, object, err := preview(ctx, s, replica.PreviewErasure{
+			Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli(), Pins: true,
+		})
 		if err != nil {
 			return cluster.Plan{}, err
 		}

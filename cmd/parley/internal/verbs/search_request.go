@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
@@ -80,7 +79,7 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session) (replica.S
 	if r.mode == forgiving || r.mode == forgivingIfKnown {
 		parse, text = client.ParseForgivingSearch, withoutDisplayNames(ctx, s, text)
 	}
-	q, err := parse(text, s.Profile.Device.Account, time.Now())
+	q, err := parse(text, s.Profile.Device.Account, format.Now())
 	switch {
 	case err != nil:
 		return q, badSearch(err)

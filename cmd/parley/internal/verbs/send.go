@@ -45,7 +45,8 @@ or a video tells where it was taken, send says so, and --remove-location leaves 
 
 Flags may stand anywhere. Behind -- everything is text, --json and -h as well.
 
-Standard input is UTF-8, or UTF-16 with a byte-order mark; lines may end as on Windows.
+Piped text needs - or --lines. It is UTF-8, or UTF-16 with a byte-order mark; lines may end as on
+Windows. Colour codes are not removed: readers see them as text.
 
 Exit code 75 means that the message may or may not have been sent: parley outbox retry settles it.
 Running send again would be another message, unless it has a key: with --id KEY the same command can
@@ -83,6 +84,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 				return err
 			}
 			defer s.Close()
+			defer func() { suggestRoom(cmd.Context(), s, o.to, err) }()
 			o.to = s.WholeName(o.to)
 			meant, err := confirmRecipient(cmd.Context(), s, o.to)
 			if err != nil {
@@ -125,6 +127,18 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
 	cmd.Flags().StringVar(&o.wait, "wait", "applied", "`WHAT` to wait for; the only choice is applied")
 	return cmd
+}
+
+// suggestRoom changes the hint of err for a person who has left out the # of a room.
+func suggestRoom(ctx context.Context, s *cluster.Session, name string, err error) {
+	if !s.Painter().People || !format.ValidName(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
+		return
+	}
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	if room, _ := s.Summary(ctx, format.Room(name)); room.Member {
+		problem.From(err).Hint = fmt.Sprintf("parley send %s TEXT writes to the room of that name", shell.Word(room.Name))
+	}
 }
 
 // sending is what the flags of send say.

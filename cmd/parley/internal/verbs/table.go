@@ -126,7 +126,8 @@ var mainVerbs = []verb{
 		line: `\set [NAME [VALUE]]`, help: "show or change the settings", section: linemode.ForAdministrators, typed: typedSet},
 
 	// Only as single commands.
-	{use: "tui [CONV]", short: "Chat in a client that fills the terminal", group: groupMessages, arguments: []argument{argConversation}, command: tuiCommand},
+	{use: "tui [CONV]", short: "Chat in a client that fills the terminal", group: groupMessages,
+		arguments: []argument{argConversation}, command: tuiCommand},
 	{use: "read [CONV]", short: "Print new messages", group: groupMessages, arguments: []argument{argConversation}, command: readCommand},
 	{use: "watch [CONV…]", short: "Print messages as they arrive", group: groupMessages, arguments: []argument{argConversations}, command: watchCommand},
 	{use: "outbox retry", short: "Send the waiting commands again, until their outcome is known", command: retryCommand},

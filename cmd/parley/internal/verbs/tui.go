@@ -11,6 +11,8 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/tui"
 )
 
@@ -26,8 +28,8 @@ func tuiCommand(a *app.App) *cobra.Command {
 first: alice, '#ops' or ada,bob. If this device is not logged in, it first asks for your name, and logs in.
 
 The last line shows the main keys, and F1 shows all. The commands of line mode work too: type \help.
-Ctrl+Q leaves, and you stay logged in.`,
-		Example: "  parley tui\n  parley tui '#ops' --notify bell",
+Ctrl+Q leaves, and you stay logged in. Mentions and direct messages ring the bell, unless --notify says otherwise.`,
+		Example: "  parley tui\n  parley tui '#ops' --notify desktop",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			first := format.Bare(strings.Join(list, ""))
 			if err := tui.Check(a, first); err != nil {
@@ -41,6 +43,8 @@ Ctrl+Q leaves, and you stay logged in.`,
 		},
 	}
 }
+
+const passwordTries = 3
 
 // openOrLogIn opens the profile, after doing what parley login does if that is needed.
 func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
@@ -58,7 +62,12 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 	}
 	login := loginCommand(a)
 	login.SetContext(ctx)
-	if err := login.RunE(login, []string{name}); err != nil {
+	err = login.RunE(login, []string{name})
+	for tries := 1; tries < passwordTries && problem.HasCode(err, "E_BAD_PASSWORD"); tries++ {
+		a.Note("%s; try again", safe.Text(problem.From(err).Text))
+		err = login.RunE(login, []string{name})
+	}
+	if err != nil {
 		return nil, err
 	}
 	return cluster.Open(a)

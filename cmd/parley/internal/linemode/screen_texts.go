@@ -1,0 +1,62 @@
+package linemode
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+)
+
+// What the dialogue says differently behind a Screen. Line mode's own words are released, and stay.
+
+// FullScreen reports whether the verb was typed in parley tui.
+func (d *Dialogue) FullScreen() bool { return d.fullScreen }
+
+var verbInText = regexp.MustCompile(`(^|\s)\\([a-z])`)
+
+// withTypedMark writes the verbs in a text with a slash, if the last one was typed so.
+func (d *Dialogue) withTypedMark(text string) string {
+	if !d.fullScreen || !strings.HasPrefix(d.lastCall.Line, "/") {
+		return text
+	}
+	return verbInText.ReplaceAllString(text, "$1/$2")
+}
+
+// screenHelp begins with rooms and messages, and has the account far below.
+func (list Verbs) screenHelp() string {
+	var rows, basic Verbs
+	for _, v := range list {
+		switch {
+		case v.name() == "", v.Usage == `\delete`: // \delete --erase stands for both
+		case v.name() == "delete":
+			v.Usage, v.Help = `\delete [--erase]`, "delete the account; --erase: also all that you wrote"
+			rows = append(rows, v)
+		case v.Section == InPipes:
+			v.Section = Anywhere
+			basic = append(basic, v)
+		default:
+			rows = append(rows, v)
+		}
+	}
+	rows = append(rows, basic...)
+	text := rows.section(Anywhere) +
+		"\nIn the open conversation (N is a message's number, . the last):\n" + rows.section(InConversation) +
+		"\nIn the open room, or with #ROOM first:\n" + rows.section(InRoom) +
+		headings[ForNotifications] + rows.section(ForNotifications) +
+		"\nYour account and this device:\n" + rows.section(ForAccount) +
+		headings[ForAdministrators] + rows.section(ForAdministrators)
+	return strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "the prompt's", "the open")
+}
+
+// TooLarge refuses a text of parley tui for its size. Clients are not told the cluster's own limit.
+func TooLarge(text string) error {
+	p := problem.Refusal(0, string(chat.TooLarge), problem.Details{}).Local()
+	p.Text = fmt.Sprintf("this text is too large for a message: %s in %s",
+		format.Size(int64(len(text))), format.Count(1+strings.Count(text, "\n"), "line"))
+	p.Hint = fmt.Sprintf("the usual limit is %s (the setting max-body); Ctrl+O sends a file",
+		format.Size(int64(chat.DefaultSettings().MaxBody)))
+	return p
+}

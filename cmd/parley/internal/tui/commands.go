@@ -1,0 +1,65 @@
+package tui
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+)
+
+// command has line mode do a verb in the active place.
+func (m *model) command(line string) {
+	m.output = output{}
+	m.backend.Do(linemode.Command{Place: m.active.forShell(), Line: line})
+}
+
+// parseDraft tells a command from a message. Several lines are a command only if they begin with a verb, and keep a
+// doubled mark, because pasted code often begins with a slash or two.
+func (m *model) parseDraft(text string) (_ string, isCommand bool) {
+	word, _ := linemode.CutWord(text)
+	switch {
+	case strings.IndexAny(word, `\/`) != 0:
+		return text, false
+	case strings.Contains(text, "\n"):
+		return text, m.backend.IsVerb(word[1:])
+	case len(word) > 1 && word[1] == word[0]:
+		return text[1:], false
+	}
+	return text, true
+}
+
+// ircVerbs gives the verbs for the commands of IRC that mean the same.
+var ircVerbs = map[string]string{"msg": "send", "j": "join", "part": "leave", "names": "members", "whois": "people"}
+
+// ircHints answer those that have no such verb. Their argument is the mark of a command.
+var ircHints = map[string]string{
+	"away": "%[1]sme status TEXT tells others that you are away, and %[1]spause stops notifications",
+	"nick": "%sme name TEXT changes your display name",
+}
+
+// typedCommand does the command in a field. An unknown one stays there, because it may be a text: /tmp is full.
+func (m *model) typedCommand(d *draft) {
+	line := d.Text()
+	word, rest := linemode.CutWord(line[1:])
+	mark, verb := line[:1], cmp.Or(ircVerbs[word], word)
+	if word != "query" && ircHints[word] == "" && !m.backend.IsVerb(verb) {
+		m.command(line) // line mode suggests a verb
+		return
+	}
+	d.remember()
+	d.Clear()
+	m.output = output{}
+	switch name := format.Bare(strings.TrimSpace(rest)); {
+	case word == "query" && name == "":
+		m.askWhereTo()
+	case word == "query":
+		m.openNamed(name, m.open)
+	case ircHints[word] != "":
+		m.print(fmt.Sprintf(ircHints[word], mark))
+	default:
+		m.command(mark + verb + line[len(mark+word):])
+		m.output.isHelp = verb == "help"
+	}
+}

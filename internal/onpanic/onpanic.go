@@ -1,0 +1,25 @@
+// Package onpanic lets a program give its terminal back before a panic ends it. Go runs only the deferred calls of the
+// goroutine that panics, and that may belong to a package which knows of no terminal.
+package onpanic
+
+import "sync/atomic"
+
+var cleanUp atomic.Pointer[func()]
+
+// Set makes f the function that CleanUp calls, until unset is called.
+func Set(f func()) (unset func()) {
+	cleanUp.Store(&f)
+	return func() { cleanUp.Store(nil) }
+}
+
+// CleanUp is deferred at the top of a goroutine. During a panic it calls the function, and the panic then goes on.
+func CleanUp() {
+	f := cleanUp.Load()
+	if f == nil {
+		return
+	}
+	if cause := recover(); cause != nil {
+		(*f)()
+		panic(cause)
+	}
+}
