@@ -60,6 +60,16 @@ func fullPath(name string) string {
 	return name
 }
 
+// findPlan looks for a file in the folder sim, and then at the top of the repository, where people start go test.
+func findPlan(name string) string {
+	for _, path := range []string{name, filepath.Join("..", name)} {
+		if _, err := os.Stat(path); err == nil {
+			return path
+		}
+	}
+	return name
+}
+
 // tell prints what somebody has asked to see. Without -v, go test drops the output of a package that passes. So if that output
 // does not go to a terminal and there is one, the text is written there instead.
 func tell(t *testing.T, text string) {

@@ -18,7 +18,7 @@ import (
 //go:embed lessons/*.json
 var lessonFiles embed.FS
 
-const lessonNames = "calm leader-dies minority-cut-off power-cut"
+const lessonNames = "calm next-leader leader-dies minority-cut-off power-cut slow-disks"
 
 // The largest world that the playground takes. It runs again for each click, and a browser gets all its events.
 const (
@@ -53,15 +53,19 @@ type playRequest struct {
 	Edit *edit  `json:"edit"`
 }
 
-// Play answers one request of the page that WritePlayground writes: it edits a plan, and runs it with all checkers.
-// An error tells the page's user why that cannot be done. The formats of request and answer are private to the page.
-func Play(request []byte) ([]byte, error) {
+// Play answers one request of the page that WritePlayground writes: it edits a plan, and runs it with all checkers
+// but those named in without. An error tells the page's user why that cannot be done. The formats of request and
+// answer are private to the page.
+func Play(request []byte, without ...string) ([]byte, error) {
 	p, e, err := readPlayRequest(request)
 	if err != nil {
 		return nil, err
 	}
 	c := Case{Tape: &Tape{}, Repro: `go test ./sim -v -plan="$PWD/plan.json"`}
-	c.Result = Options{Tape: c.Tape, Events: maxPlayEvents}.newWorld(p).Try()
+	if len(without) > 0 {
+		c.Repro = "go run ./cmd/parleysim run --plan=plan.json --no-checker=" + strings.Join(without, ",")
+	}
+	c.Result = Options{Tape: c.Tape, Events: maxPlayEvents, Without: without}.newWorld(p).Try()
 	if c.Result.Stats.Events > maxPlayEvents {
 		return nil, tooLargeToPlay("it takes more than %d events", maxPlayEvents)
 	}

@@ -20,6 +20,7 @@ type played struct {
 	Plan, Card string
 	States     []struct{ On, State string }
 	Cuts       []struct{ On, To string }
+	Cluster    []struct{ Text string }
 	Calls      []struct {
 		Body, Outcome string
 		Hops          []struct{ Text string }
@@ -65,22 +66,55 @@ func (p *played) wayOf(body string) (way string) {
 // Each lesson passes, and shows what its note says.
 func TestLessonsShowWhatTheySay(t *testing.T) {
 	for _, c := range []struct {
-		name, body, shows string
-		writes            int // to logs
+		name, body string
+		shows      []string
 	}{
-		{"calm", "Lunch?", "acknowledgement", 3},
-		{"leader-dies", "Lunch?", "recognizes the retry", 3},
-		{"minority-cut-off", "Lunch?", "sends it again", 4},
-		{"power-cut", "Yes, at noon", "does not arrive", 3},
+		{"calm", "Lunch?", []string{"n2, as leader", "n3 has got entry 5 of term 1 from n2"}},
+		{"next-leader", "Lunch?", []string{"on disk at n2 and n3", "acknowledgement from n2",
+			"n3 refuses: the log of n1 ends at entry 4 of term 1, and its own at entry 5", "The log of n3 has it"}},
+		{"leader-dies", "Lunch?", []string{"by luck its disk keeps it", "is elected for term 2", "more attempts",
+			"still as its request 2", "recognizes the retry"}},
+		{"minority-cut-off", "Lunch?", []string{"lacks it, but it was not acknowledged", "as entry 6 of term 2",
+			"work again", "n2 drops its uncommitted entry 5 of term 1"}},
+		{"power-cut", "Lunch?", []string{"restarts. The log on its disk ends at entry 5", "has it, as entry 5"}},
+		{"power-cut", "Yes, at noon", []string{"does not arrive", "named n2 as the leader, but a client backs off"}},
+		{"slow-disks", "Lunch?", []string{"n1 loses entry 5", "n3 loses entry 5", "lacks it, but it was not acknowledged"}},
 	} {
 		p, err := click(lesson(c.name), "null")
-		way := p.wayOf(c.body)
+		way := p.wayOf(c.body) + fmt.Sprint(p.Cluster)
 		once := strings.Count(way, "feed of c0") == 1 && strings.Count(way, "feed of c1") == 1
-		if err != nil || !p.Passed || !once || !strings.Contains(way, c.shows) || !strings.Contains(way, "] acknowledged") ||
-			strings.Count(way, "to its log") < c.writes {
+		if err != nil || !p.Passed || !once {
 			t.Errorf("%s: %v\n%s\n%s", c.name, err, p.Card, way)
 		}
+		for _, want := range append(c.shows, "] acknowledged") {
+			if !strings.Contains(way, want) {
+				t.Errorf("%s: nothing says %q:\n%s", c.name, want, way)
+			}
+		}
 	}
+}
+
+// The picture of a world that passes finds acknowledged messages in the logs of new leaders, and calls none lost.
+func TestPictureLosesNoMessage(t *testing.T) {
+	tier.Nightly(t, "play")
+	found := 0
+	for seed := range uint64(12) {
+		c := NewCase(Generate(seed, Lite))
+		picture, err := report.Picture(&c)
+		if err != nil || strings.Contains(string(picture), "although it was acknowledged") {
+			t.Errorf("seed %d: the picture tells of a lost message, or fails: %v", seed, err)
+		}
+		found += strings.Count(string(picture), "has it, as entry")
+	}
+	if found == 0 {
+		t.Error("no new leader has had a message")
+	}
+}
+
+// The flag -plan takes a path from the folder sim, or from the top of the repository.
+func TestPlanIsFoundFromTheTop(t *testing.T) {
+	readPlan(t, findPlan("lessons/calm.json"))
+	readPlan(t, findPlan("sim/lessons/calm.json"))
 }
 
 // Each click does what it says, to whom it says.

@@ -66,7 +66,7 @@ func TestPlan(t *testing.T) {
 	if *planFlag == "" {
 		return
 	}
-	r := runPlan(t, readPlan(t, *planFlag))
+	r := runPlan(t, readPlan(t, findPlan(*planFlag)))
 	show(t, "-plan="+*planFlag, &r)
 	judge(t, "-plan="+*planFlag, &r)
 }

@@ -18,6 +18,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"parley/sim"
 )
@@ -135,11 +136,9 @@ The manual is docs/internals/simulator.md.`,
 	root.SetIn(io.in)
 	root.SetOut(io.out)
 	root.SetErr(io.err)
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return &exitError{exitUsage, err, cmd.CommandPath() + " --help shows its flags"}
-	})
-	root.AddCommand(newRun(io), newPlay(io), newFleet(io), newReplay(io), newShrink(io), newReport(io), newMutants(io), newGuards(io), newExplore(io), newCrashes(io))
-	root.AddCommand(newConditions(io))
+	root.SetFlagErrorFunc(flagError)
+	root.AddCommand(newRun(io), newPlay(io), newFleet(io), newReplay(io), newShrink(io), newReport(io), newMutants(io),
+		newGuards(io), newExplore(io), newCrashes(io), newConditions(io))
 	for _, c := range root.Commands() {
 		if c.Args == nil {
 			c.Args = noArgs
@@ -148,11 +147,30 @@ The manual is docs/internals/simulator.md.`,
 	return root
 }
 
-func noArgs(cmd *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return usage("%s takes no argument %q", cmd.CommandPath(), args[0])
+// flagError knows that people come from go test, whose flags have one dash.
+func flagError(cmd *cobra.Command, err error) error {
+	hint := cmd.CommandPath() + " --help shows its flags"
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		typed := unknown.GetSpecifiedShortnames()
+		if name, _, _ := strings.Cut(typed, "="); cmd.Flags().Lookup(name) != nil {
+			hint = fmt.Sprintf("write two dashes: %s --%s", cmd.CommandPath(), typed)
+		}
 	}
-	return nil
+	return &exitError{exitUsage, err, hint}
+}
+
+func noArgs(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	flag, hint := "seed", ""
+	if strings.HasSuffix(args[0], ".json") {
+		flag = "plan"
+	}
+	if cmd.Flags().Lookup(flag) != nil {
+		hint = fmt.Sprintf("if that is a %s, write --%[1]s=%s", flag, args[0])
+	}
+	return &exitError{exitUsage, fmt.Errorf("%s takes no argument %q", cmd.CommandPath(), args[0]), hint}
 }
 
 // readPlan reads the plan in a file; - is standard input.

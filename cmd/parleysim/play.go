@@ -28,7 +28,7 @@ func newPlay(s stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "play [--seed=SEED|--plan=FILE]", Short: "Watch a simulated cluster in a browser, and try to break it",
 		Long: "play serves a page on this machine, and prints its address. It begins with three calm servers and\n" +
-			"two people, and has three short lessons.\n\n" +
+			"two people, and has five short lessons.\n\n" +
 			"Choose a moment, and send a message, crash or pause a server, cut a link, damage a disk, or cut all\n" +
 			"power. Each click edits the plan, and runs the world again with all checkers. You can undo it, and\n" +
 			"save the plan for go test ./sim -plan=FILE. Ctrl+C stops serving.",
@@ -38,6 +38,7 @@ func newPlay(s stdio) *cobra.Command {
 	f.StringVar(&c.seed, "seed", "", "begin with the world of this `SEED`: a number, or any text")
 	f.StringVar(&c.plan, "plan", "", "begin with the plan in `FILE`; - is standard input")
 	f.StringVar(&c.profile, "profile", string(sim.Lite), "the size of the seed's world: lite or std")
+	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, to see what a planted bug leads to")
 	f.Uint16Var(&c.port, "port", 0, "listen on this `PORT` of 127.0.0.1 (default: a free one)")
 	return cmd
 }
@@ -51,7 +52,7 @@ func (c *playCommand) run(ctx context.Context) error {
 	if err != nil {
 		return &exitError{exitNo, err, "without --port, parleysim play takes a free port"}
 	}
-	server := &http.Server{Handler: newPlayHandler(page), ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{Handler: newPlayHandler(page, c.noCheckers), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	fmt.Fprintf(c.out, "Open http://%s/ in a browser. Ctrl+C stops serving.\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -83,7 +84,7 @@ func (c *playCommand) page() ([]byte, error) {
 const maxPlayRequest = 1 << 20
 
 // newPlayHandler serves the page, and runs its worlds. It keeps no state: each request brings its plan.
-func newPlayHandler(page []byte) http.Handler {
+func newPlayHandler(page []byte, noCheckers []string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -99,15 +100,15 @@ func newPlayHandler(page []byte) http.Handler {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
-			answerPlay(w, request)
+			answerPlay(w, request, noCheckers)
 		case <-r.Context().Done():
 		}
 	})
 	return onlyOwnPage(mux)
 }
 
-func answerPlay(w http.ResponseWriter, request []byte) {
-	picture, err := sim.Play(request)
+func answerPlay(w http.ResponseWriter, request []byte, noCheckers []string) {
+	picture, err := sim.Play(request, noCheckers...)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 		return

@@ -135,8 +135,9 @@ func TestBrowserShowsAReport(t *testing.T) {
 	event := p.await(`$('#picture .event') && $('#detail').textContent`)
 	p.press("#stage", kb.ArrowRight)
 	p.await(`$('#detail').textContent !== %q`, event)
-	p.click("#hops button")
-	p.shows("#detail", "sends it to")
+	p.click("#mode-call")
+	p.click("#hops li:not(.lost, .append) button")
+	p.shows("#hops", "sends it to")
 	p.await(`$('#picture .badge') && $('#picture .arrow')`)
 	p.click("#verdicts button")
 	p.await(`$('iframe')?.contentDocument.querySelector('#canvas svg rect')`)
@@ -174,6 +175,7 @@ func TestBrowserPlays(t *testing.T) {
 	}
 	p.press("#text", "<b>Hi\r")
 	p.shows("#outcome", "<b>Hi")
+	p.click("#mode-call")
 	p.shows("#hops", "feed of c1")
 	p.await(`HTMLAnchorElement.prototype.click = function () { window.saved = this.href }`) // in place of a download
 	p.click("#save")
@@ -191,6 +193,50 @@ func TestBrowserPlays(t *testing.T) {
 	p.await(`$('#picture .badge.broken')`)
 }
 
+// After a fault the table shows its effect, also if something else has happened at the same moment.
+func TestBrowserShowsAFaultAtItsMoment(t *testing.T) {
+	tier.Nightly(t, "play")
+	p := openTab(t, startPlay(t), 1280)
+	p.shows("#status", "Ready")
+	p.click("#send")
+	p.shows("#status", "sends a message")
+	p.click("#crash")
+	p.shows("#logs", "n2down")
+	p.click("#undo")
+	p.shows("#status", "Undone")
+	p.click("#mode-call")
+	p.click("#hops li:nth-child(2) button")
+	p.click("#crash")
+	p.shows("#logs", "n2down")
+}
+
+// openLesson counts from 1, after the calm world.
+func (p tab) openLesson(n int) {
+	p.t.Helper()
+	p.shows("#status", "Ready")
+	lesson := fmt.Sprintf("#lessons button:nth-child(%d)", n+1)
+	p.click(lesson)
+	p.await(`$(%q).ariaPressed === 'true'`, lesson)
+}
+
+// A lesson opens at its first step, and tells faults and elections between the steps of its message.
+// On a phone, all lessons are in view, and the steps stand right below the picture.
+func TestBrowserStepsThroughALesson(t *testing.T) {
+	tier.Nightly(t, "play")
+	p := openTab(t, startPlay(t), 360)
+	p.await(`$('#lessons :last-child')?.getBoundingClientRect().right <= 360`)
+	p.openLesson(1)
+	p.shows("#progress", "Step 1 of")
+	p.click("#next")
+	p.shows("#hops .active", "c0 sends it to n2")
+	p.await(`/cut off.*acknowledgement.*n2 crashes.*n3 refuses.*n3 is elected.*n3 has it/.test($('#hops').textContent)`)
+	p.await(`$('#hops').getBoundingClientRect().top - $('#stage').getBoundingClientRect().bottom < 100`)
+	p.shows("#logs", "4 of term 1")
+	p.openLesson(2)
+	p.click("#hops li:nth-child(3) button")
+	p.shows("#logs", "n2down––5") // the disk has kept the save that was in flight
+}
+
 // On a phone the page fits, and fingers choose a moment, zoom and move.
 func TestBrowserTakesTouches(t *testing.T) {
 	tier.Nightly(t, "play")
@@ -206,28 +252,32 @@ func TestBrowserTakesTouches(t *testing.T) {
 	}
 }
 
-// With a planted bug, each lesson ends in that bug's card.
+// With a planted bug, a lesson ends in that bug's card. Two of them show that an acknowledged message is lost.
 func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 	tier.Nightly(t, "play")
-	for i, c := range []struct{ patch, source, card string }{
-		{"M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "FAIL exactly-once"},
-		{"M55-the-cut-come-back", "core/raft/save.go", "FAIL disk"},
-		{"M24-follower-acknowledges-early", "core/raft/follow.go", "FAIL durable-ack"},
+	const lost = "although it was acknowledged: it is lost"
+	for _, c := range []struct {
+		lesson                             int
+		patch, source, without, card, step string
+	}{
+		{1, "M06-no-freshness-check", "core/raft/election.go", "", "FAIL completeness", lost},
+		{2, "M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "", "FAIL exactly-once", ""},
+		{3, "M55-the-cut-come-back", "core/raft/save.go", "", "FAIL disk", ""},
+		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "", "sends append-reply 1,", ""},
+		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "durable-ack", "FAIL completeness", lost},
 	} {
 		t.Run(c.patch, func(t *testing.T) {
-			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch, c.source), "play")
+			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch, c.source), "play", "--no-checker="+c.without)
 			output, _ := play.StdoutPipe() // Start fails too, if this does
 			if err := play.Start(); err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { play.Wait() })
 			p := openTab(t, printedAddress(t, output), 1280)
-			p.shows("#status", "Ready")
-			lesson := fmt.Sprintf("#lessons button:nth-child(%d)", i+2)
-			p.click(lesson)
-			p.await(`$(%q).ariaPressed === 'true'`, lesson)
+			p.openLesson(c.lesson)
 			p.shows("#card", c.card)
 			p.shows("#picture", "broken here")
+			p.shows("#detail", c.step)
 			t.Log(p.await(`$('#card').textContent`))
 		})
 	}

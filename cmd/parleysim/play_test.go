@@ -74,3 +74,12 @@ func TestPlayRefusesALongWorld(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// Who writes a seed as for go test, or without its flag, is told what to write.
+func TestPlayHintsAtItsFlags(t *testing.T) {
+	for typed, want := range map[string]string{"-seed=4711": "--seed=4711", "4711": "--seed=4711", "a.json": "--plan=a.json"} {
+		if r := parleysim(t, "play", typed); r.code != exitUsage || !strings.Contains(r.err, want) {
+			t.Errorf("%s: %+v", typed, r)
+		}
+	}
+}

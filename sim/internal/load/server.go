@@ -206,6 +206,8 @@ func (p *process) outline() {
 		state = tape.Leader
 	case p.role.Kind == raft.Follower:
 		state = tape.Follower
+	case p.role.Kind == raft.PreCandidate:
+		state = tape.PreVote
 	}
 	o := tape.OutlineOf(t)
 	o.States = append(o.States, tape.StateChange{Step: t.Here(), On: tape.Node(p.id), State: state, Term: uint64(p.role.Term)})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/replica"
 	"parley/sim/internal/describe"
@@ -13,11 +14,12 @@ import (
 // pageCall is a call from its beginning to its answer, and all that happened to it.
 type pageCall struct {
 	interval
-	On      string       `json:"on"`
-	Text    string       `json:"text"`
-	Body    string       `json:"body,omitempty"` // of a message
-	Outcome tape.Outcome `json:"outcome"`
-	Hops    []pageHop    `json:"hops"`
+	On       string       `json:"on"`
+	Text     string       `json:"text"`
+	Body     string       `json:"body,omitempty"` // of a message
+	Outcome  tape.Outcome `json:"outcome"`
+	Attempts int          `json:"attempts"`
+	Hops     []pageHop    `json:"hops"`
 }
 
 type pageHop struct {
@@ -28,7 +30,7 @@ type pageHop struct {
 	Word string       `json:"word"` // Text in brief
 	Peer string       `json:"peer,omitempty"`
 	Sent int64        `json:"sent,omitempty"` // when Peer sent it
-	Lost bool         `json:"lost,omitempty"` // an attempt that never arrived, or a save that never became durable
+	Lost bool         `json:"lost,omitempty"` // an attempt that never arrived, or an entry that is gone
 }
 
 func (d *picturing) call(c *tape.Call) pageCall {
@@ -40,63 +42,105 @@ func (d *picturing) call(c *tape.Call) pageCall {
 		if h.Peer.Kind != 0 {
 			hop.Peer = h.Peer.String()
 		}
-		switch h.Kind {
-		case tape.HopAttempt:
-			hop.Lost = !slices.ContainsFunc(c.Hops[i:], func(g tape.Hop) bool {
-				return g.Kind == tape.HopArrival && g.Sent == h.Step
-			})
-		case tape.HopSave:
-			hop.Lost = d.saveIsLost(h)
-		}
-		again := slices.ContainsFunc(c.Hops[:i], func(g tape.Hop) bool {
-			return g.Kind == h.Kind && (h.Kind != tape.HopDelivery || g.On == h.On)
-		})
-		hop.Word, hop.Text = hopWords(h, again, hop.Lost)
+		hop.Lost = h.Kind == tape.HopLoss || h.Kind == tape.HopDrop
+		hop.Word, hop.Text = hopWords(h, c.Hops[:i])
 		shown.Hops = append(shown.Hops, hop)
 	}
+	attempts := attemptsOf(c)
+	for _, a := range attempts {
+		if hop := &shown.Hops[a.places[0]]; !a.arrived {
+			hop.Lost, hop.Text = true, hop.Text+" It does not arrive."
+		}
+	}
+	shown.Attempts, shown.Hops = len(attempts), foldRetries(shown.Hops, attempts)
 	return shown
 }
 
-// saveIsLost says that a server crashed during the save that a hop begins, and that its disk does not have it.
-func (d *picturing) saveIsLost(h tape.Hop) bool {
-	saves, at := d.p.Saves, d.place[h.Step]
-	i, _ := slices.BinarySearchFunc(saves, at, func(s pageSave, at int) int { return cmp.Compare(s.From, at) })
-	for ; i < len(saves) && saves[i].From == at; i++ {
-		if saves[i].On == h.On.String() {
-			return saves[i].Fate == "gone"
-		}
-	}
-	return false
-}
-
-func hopWords(h tape.Hop, again, lost bool) (word, text string) {
-	only := func(so bool, text string) string {
-		if so {
-			return text
-		}
-		return ""
-	}
+func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
+	again := slices.ContainsFunc(before, func(g tape.Hop) bool {
+		return g.Kind == h.Kind && (h.Kind != tape.HopDelivery || g.On == h.On)
+	})
 	switch h.Kind {
 	case tape.HopAttempt:
+		same := slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Number == h.Number })
+		number := only(h.Number > 0, fmt.Sprintf(", %sas its request %d", only(same, "still "), h.Number))
 		return cmp.Or(only(again, "retry"), "send"),
-			fmt.Sprintf("%v sends it%s to %v%s.", h.On, only(again, " again,"), h.Peer, only(lost, ". It does not arrive"))
+			fmt.Sprintf("%v sends it%s to %v%s.", h.On, only(again, " again,"), h.Peer, number)
 	case tape.HopArrival:
 		return "", fmt.Sprintf("%v receives it.", h.On)
 	case tape.HopSave:
-		return "write" + only(lost, " lost"),
-			fmt.Sprintf("%v writes it to its log as entry %d%s.", h.On, h.Entry, only(lost, ", but a crash loses that write"))
+		if from := senderOf(h, before); from.Kind != 0 {
+			return "copy", fmt.Sprintf("%v has got %v from %v, and begins to write it to its log.", h.On, h.Entry, from)
+		}
+		return "write", fmt.Sprintf("%v, as leader, begins to write it to its log as %v.", h.On, h.Entry)
+	case tape.HopLoss:
+		return "lost", fmt.Sprintf("%v loses %v, which its disk had not synced.", h.On, h.Entry)
+	case tape.HopKept:
+		return "kept", fmt.Sprintf("%v had not synced entry %d, but by luck its disk keeps it.", h.On, h.Entry.Index)
+	case tape.HopDrop:
+		committed := slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopCommit && g.Entry == h.Entry })
+		return "drop", fmt.Sprintf("%v drops its %s%v.", h.On, only(!committed, "uncommitted "), h.Entry)
+	case tape.HopNewLeader:
+		return "", newLeaderText(h, before)
 	case tape.HopCommit:
-		return "commit", fmt.Sprintf("%v commits entry %d: a majority has it on disk%s.", h.On, h.Entry,
-			only(again, ". This is a repeat, which must not take effect twice"))
+		return "commit", fmt.Sprintf("%v commits entry %d, which is on disk at %s.%s", h.On, h.Entry.Index, listOf(h.Disks),
+			only(again, " This is a repeat, which must not take effect twice."))
 	case tape.HopDelivery:
 		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.", h.Peer, h.On, only(again, ", which reads it again"))
 	}
+	return answerWords(h)
+}
+
+func answerWords(h tape.Hop) (word, text string) {
 	switch h.Code {
 	case "":
 		return "acknowledged", fmt.Sprintf("%v gets the acknowledgement from %v%s.", h.On, h.Peer,
-			only(h.Replay, ", which recognizes the retry and repeats the recorded answer"))
+			only(h.Replay, ", which recognizes the retry by its number, and repeats the recorded answer"))
 	case string(replica.NotLeader):
 		return "not leader", fmt.Sprintf("%v hears that %v is not the leader.", h.On, h.Peer)
 	}
 	return h.Code, fmt.Sprintf("%v gets the answer %s from %v.", h.On, h.Code, h.Peer)
+}
+
+func newLeaderText(h tape.Hop, before []tape.Hop) string {
+	switch {
+	case h.Entry.Index > 0:
+		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry)
+	case slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopAnswer && g.Code == "" }):
+		return fmt.Sprintf("The log of %v lacks it, although it was acknowledged: it is lost.", h.On)
+	}
+	return fmt.Sprintf("The log of %v lacks it, but it was not acknowledged.", h.On)
+}
+
+// senderOf returns the server from which the entry of a save has come. It is zero for a leader's own entry.
+func senderOf(save tape.Hop, before []tape.Hop) tape.Who {
+	for _, h := range slices.Backward(before) {
+		if h.Kind == tape.HopArrival && h.On == save.On && h.Entry == save.Entry {
+			return h.Peer
+		}
+	}
+	return tape.Who{}
+}
+
+// listOf names servers, as in "n1, n2 and n3".
+func listOf[T any](servers []T) string {
+	var names []string
+	for _, s := range servers {
+		names = append(names, fmt.Sprint(s))
+	}
+	switch last := len(names) - 1; last {
+	case -1:
+		return "no server"
+	case 0:
+		return names[0] + " alone"
+	default:
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+}
+
+func only(so bool, text string) string {
+	if so {
+		return text
+	}
+	return ""
 }

@@ -27,6 +27,7 @@ type overview struct {
 	Cuts      []pageCut   `json:"cuts"`
 	Faults    []pageFault `json:"faults"`
 	Calls     []pageCall  `json:"calls"`
+	Cluster   []pageHop   `json:"cluster"`
 	Porcupine string      `json:"porcupine"` // its own page; empty: there is none
 	UnderLoad bool        `json:"underLoad"` // such a world records no calls, packets, links or logs
 	LoadStory []string    `json:"loadStory"` // what it tells instead
@@ -44,9 +45,10 @@ type pagePhase struct {
 
 type pageState struct {
 	interval
-	On    string     `json:"on"`
-	State tape.State `json:"state"`
-	Term  uint64     `json:"term"`
+	On      string     `json:"on"`
+	State   tape.State `json:"state"`
+	Term    uint64     `json:"term"`
+	LogTerm uint64     `json:"logTerm"`
 }
 
 type pageCut struct {
@@ -92,6 +94,7 @@ func (d *picturing) overview() {
 	p.Phases = slices.DeleteFunc(p.Phases, func(p pagePhase) bool { return p.Until-p.From < int64(time.Microsecond) })
 	d.states(o.States)
 	d.cuts(o.Links)
+	p.Cluster = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
 			"A message is not sent: " + s.Why + ".", true})
@@ -108,7 +111,7 @@ func (d *picturing) states(changes []tape.StateChange) {
 			p.States[i].Until = d.times[c.Step]
 		}
 		last[c.On] = len(p.States)
-		p.States = append(p.States, pageState{interval{d.times[c.Step], p.End + 1}, c.On.String(), c.State, c.Term})
+		p.States = append(p.States, pageState{interval{d.times[c.Step], p.End + 1}, c.On.String(), c.State, c.Term, c.LogTerm})
 	}
 }
 

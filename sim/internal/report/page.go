@@ -231,6 +231,10 @@ func newsOf(f *tape.Fact) [][3]uint64 {
 		return [][3]uint64{{n, newsLog, f.N}}
 	case tape.FactDurable:
 		return [][3]uint64{{n, newsDisk, f.M}}
+	case tape.FactKept:
+		if f.M > 0 {
+			return [][3]uint64{{n, newsDisk, f.M}}
+		}
 	case tape.FactCommit:
 		return [][3]uint64{{n, newsCommit, f.N}}
 	}

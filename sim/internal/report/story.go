@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -285,6 +284,7 @@ func sentence(t *tape.Tape, step int, m matters) string {
 	if len(facts) > 0 && (facts[0].Kind == tape.FactFault || facts[0].Kind == tape.FactHealed) {
 		who = tape.Who{}
 	}
+	fails := slices.ContainsFunc(t.FactsOf(step), func(f tape.Fact) bool { return f.Kind == tape.FactBroken })
 	for i := range facts {
 		f := &facts[i]
 		text := f.Words() + votersOf(t, f, step)
@@ -294,6 +294,9 @@ func sentence(t *tape.Tape, step int, m matters) string {
 		score := factScore(f, m, false)
 		if i == 0 && f.Kind == tape.FactArrived { // it has set the step off
 			score += 100
+		}
+		if fails && acknowledges(f, m) {
+			score += 50
 		}
 		parts = append(parts, part{text, score, i})
 	}
@@ -314,6 +317,12 @@ func sentence(t *tape.Tape, step int, m matters) string {
 		text = who.String() + " " + text
 	}
 	return describe.OneLine(text)
+}
+
+// acknowledges says that a fact is a follower's answer about an entry that the failure names.
+func acknowledges(f *tape.Fact, m matters) bool {
+	leaves := f.Kind == tape.FactSent || f.Kind == tape.FactLost
+	return leaves && f.Say.Kind == raft.AppendReply.String() && m["entry"][uint64(f.Say.Index)]
 }
 
 // toldFacts are the facts of a step that make a sentence: each packet once for all whom it went to, and nothing
@@ -346,6 +355,10 @@ func votersOf(t *tape.Tape, f *tape.Fact, step int) string {
 	if f.Kind != tape.FactRole || raft.RoleKind(f.M) != raft.Leader {
 		return ""
 	}
+	return ", by votes of " + strings.Join(voters(t, f, step), " ")
+}
+
+func voters(t *tape.Tape, f *tape.Fact, step int) []string {
 	by := []string{f.On.String()}
 	for i := t.Steps[step].Facts; i >= 0; i-- {
 		g := &t.Facts[i]
@@ -359,5 +372,5 @@ func votersOf(t *tape.Tape, f *tape.Fact, step int) string {
 		}
 	}
 	slices.Sort(by)
-	return fmt.Sprintf(", by votes of %s", strings.Join(by, " "))
+	return by
 }

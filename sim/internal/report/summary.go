@@ -35,9 +35,10 @@ func Summary(r *result.Result, picture string) string {
 		_, text := ExplainFault(f.Kind, string(f.On))
 		line("  "+tenths(time.Duration(f.At)), text)
 	}
+	line("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
 	line("servers", fmt.Sprintf("elected a leader %s, and committed %d log entries",
 		describe.Count(s.Marks[coverage.ElectionWon], "time"), s.Committed))
-	line("clients", fmt.Sprintf("got %s, and retried on another server %s",
+	line("clients", fmt.Sprintf("got %s to calls of all kinds, and retried on another server %s",
 		describe.Count(int(s.Acknowledged), "answer"), describe.Count(s.Marks[coverage.RetriedElsewhere], "time")))
 	for _, v := range verdicts(r) {
 		line(v.By, v.Word+": "+v.Why)

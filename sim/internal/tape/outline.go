@@ -1,16 +1,23 @@
 package tape
 
-import "time"
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
 
 // Outline is the part of a tape that spans steps: what state servers and links were in, and what became of each call.
 // The picture of a run is drawn from it. All lists are in the order of time.
 type Outline struct {
-	Phases  []Phase
-	States  []StateChange
-	Links   []LinkChange
-	Calls   []*Call
-	Spared  []int // the steps in which damage was left out, because the cluster could not have survived it
-	Skipped []SkippedSend
+	Phases   []Phase
+	States   []StateChange
+	Links    []LinkChange
+	Calls    []*Call
+	Refusals []RefusedVote
+	Spared   []int // the steps in which damage was left out, because the cluster could not have survived it
+	Skipped  []SkippedSend
 }
 
 // OutlineOf returns the outline of a tape. It is no field, because package sim exports the fields of Tape.
@@ -32,16 +39,34 @@ const (
 	Paused    State = "paused"
 	Repairing State = "repairing"
 	Follower  State = "follower"
+	PreVote   State = "pre-vote" // it asks who would vote for it, and has not raised its term
 	Candidate State = "candidate"
 	Leader    State = "leader"
 )
 
 // StateChange says that a server is in another state or term after a step.
 type StateChange struct {
-	Step  int
-	On    Who
-	State State
-	Term  uint64
+	Step    int
+	On      Who
+	State   State
+	Term    uint64
+	LogTerm uint64 // of its last entry
+}
+
+// Position names an entry of a log.
+type Position struct {
+	Index raft.Index
+	Term  raft.Term
+}
+
+func (p Position) String() string { return fmt.Sprintf("entry %d of term %d", p.Index, p.Term) }
+
+// RefusedVote says that a server has refused a candidate whose log is behind its own.
+type RefusedVote struct {
+	Step, Sent             int // as in Hop
+	Voter, Candidate       Who
+	VoterLog, CandidateLog Position // where they end
+	PreVote                bool
 }
 
 // LinkChange says that a step has cut or restored one direction of a link.
@@ -62,6 +87,11 @@ type Call struct {
 	Hops    []Hop
 }
 
+// Has says that the call has a hop of this kind.
+func (c *Call) Has(kind HopKind) bool {
+	return slices.ContainsFunc(c.Hops, func(h Hop) bool { return h.Kind == kind })
+}
+
 // Outcome is what a client has learned about its call.
 type Outcome string
 
@@ -74,14 +104,18 @@ const (
 
 // Hop is one thing that happened to a call.
 type Hop struct {
-	Kind   HopKind
-	Step   int
-	On     Who
-	Peer   Who    // the other end of an attempt, an answer or a delivery
-	Sent   int    // the step in which Peer sent what has arrived; 0: nothing has arrived
-	Entry  uint64 // of the log
-	Code   string // of an answer
-	Replay bool   // the answer came from the table of sessions
+	Kind    HopKind
+	Step    int
+	On      Who
+	Peer    Who    // the other end of an attempt, an answer or a delivery
+	Sent    int    // the step in which Peer sent what has arrived; 0: nothing has arrived
+	Attempt int    // the step of the attempt that has arrived or is answered
+	Number  uint64 // under which an attempt sends its command; 0: it is a read
+	Entry   Position
+	Disks   []Who  // that have the entry when it is committed
+	Leader  Who    // whom an answer names
+	Code    string // of an answer
+	Replay  bool   // the answer came from the table of sessions
 }
 
 // HopKind says what a Hop tells.
@@ -95,6 +129,11 @@ const (
 	HopCommit   HopKind = "commit"
 	HopAnswer   HopKind = "answer"
 	HopDelivery HopKind = "delivery"
+
+	HopLoss      HopKind = "loss"       // a crash has come before the save was durable
+	HopKept      HopKind = "kept"       // … but the disk has it all the same
+	HopDrop      HopKind = "drop"       // the entry is cut from a log
+	HopNewLeader HopKind = "new leader" // Entry is zero if its log lacks the call
 )
 
 // SkippedSend is a timed send that its client could not give.

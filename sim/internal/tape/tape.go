@@ -65,7 +65,7 @@ const (
 	FactArrived                 // a packet arrived; N as in FactSent
 	FactBegun                   // a save began; N: its number, M: ns that it will take
 	FactDurable                 // … is durable; M: where the log on the disk ends now
-	FactKept                    // … was in flight when its replica died, and is there
+	FactKept                    // … was in flight when its replica died, and is there; M: its last entry, if it has any
 	FactGone                    // … and is not there
 	FactBorn                    // a life began; N: which, M: where the log on the disk ends
 	FactDied                    // a life ended

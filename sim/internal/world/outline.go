@@ -1,8 +1,6 @@
 package world
 
 import (
-	"slices"
-
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
@@ -17,9 +15,11 @@ type outliner struct {
 	*tape.Outline
 	w *World
 
-	states    [plan.MaxMachines + 1]tape.StateChange // the last of each server
-	cut       [plan.MaxMachines + 1][plan.MaxMachines + 1]bool
-	committed int // so many entries of the log were looked at
+	states     [plan.MaxMachines + 1]tape.StateChange // the last of each server
+	cut        [plan.MaxMachines + 1][plan.MaxMachines + 1]bool
+	committed  int          // so many entries of the log were looked at
+	written    []*tape.Call // those to look for in the log of the next leader
+	leaderTerm raft.Term    // the highest that has had a leader
 
 	byPending map[*pending]*tape.Call
 	byNumber  map[commandKey]*tape.Call
@@ -64,9 +64,11 @@ func (o *outliner) endStep() {
 	}
 	step := o.w.tape.Here()
 	for _, s := range o.w.Servers {
-		now := tape.StateChange{Step: step, On: tape.Node(s.ID), State: s.outlineState(), Term: uint64(s.Status.Raft.Role.Term)}
+		now := tape.StateChange{Step: step, On: tape.Node(s.ID), State: s.outlineState(),
+			Term: uint64(s.Status.Raft.Role.Term), LogTerm: uint64(s.Status.Raft.Last.Term)}
 		was := &o.states[s.ID]
-		if hasStarted := s.Up || was.State != ""; hasStarted && (now.State != was.State || now.Term != was.Term) {
+		differs := now.State != was.State || now.Term != was.Term || now.LogTerm != was.LogTerm
+		if hasStarted := s.Up || was.State != ""; hasStarted && differs {
 			*was, o.States = now, append(o.States, now)
 		}
 	}
@@ -93,18 +95,10 @@ func (s *Server) outlineState() tape.State {
 		return tape.Repairing
 	case role == raft.Follower:
 		return tape.Follower
+	case role == raft.PreCandidate:
+		return tape.PreVote
 	}
 	return tape.Candidate
-}
-
-func (o *outliner) noteCommits() {
-	log := o.w.Checks.Log
-	for i := o.committed; i < len(log); i++ {
-		call, entry := o.callIn(&log[i]), uint64(log[i].Index)
-		o.byEntry[entry] = call
-		o.add(call, tape.Hop{Kind: tape.HopCommit, On: o.w.tape.WhoOf(o.w.tape.Here()), Entry: entry})
-	}
-	o.committed = len(log) // after a restore, that is less than before
 }
 
 // callIn returns the call whose command an entry holds, or nil.
@@ -144,8 +138,9 @@ func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 		o.beginCall(c, c.open[in.ID], describe.Query(c.queries[in.ID]))
 	case session.Answered:
 		r, from := in.Reply, tape.Node(raft.ID(in.Server+1))
-		o.add(o.attempts[attemptKey{commandKey{c.dev.id, r.DSeq}, r.ID}].call, tape.Hop{Kind: tape.HopAnswer,
-			On: tape.Client(c.Number), Peer: from, Sent: o.sentBy(from), Code: r.Code, Replay: r.Replayed})
+		a := o.attempts[attemptKey{commandKey{c.dev.id, r.DSeq}, r.ID}]
+		o.add(a.call, tape.Hop{Kind: tape.HopAnswer, On: tape.Client(c.Number), Peer: from, Sent: o.sentBy(from),
+			Attempt: a.sent, Code: r.Code, Replay: r.Replayed, Leader: tape.Node(raft.ID(r.Leader + 1))})
 	}
 	for i := range c.out.Sends {
 		o.attempt(c, &c.out.Sends[i])
@@ -197,35 +192,25 @@ func (o *outliner) attempt(c *Client, s *session.ClientSend) {
 		return
 	}
 	o.byNumber[key], call.Ended = call, o.w.tape.Here()
-	o.add(call, tape.Hop{Kind: tape.HopAttempt, On: call.By, Peer: tape.Node(raft.ID(s.Server + 1))})
+	o.add(call, tape.Hop{Kind: tape.HopAttempt, On: call.By, Peer: tape.Node(raft.ID(s.Server + 1)), Number: s.DSeq})
 }
 
-// serverStepped notes the attempts and the entries that a server has taken.
+// serverStepped notes the attempts and the entries that a server has taken, and its part in elections.
 func (o *outliner) serverStepped(s *Server, in replica.Input) {
 	if peer, ok := in.(replica.Peer); ok && peer.Message.Raft != nil {
 		o.entriesArrived(tape.Node(s.ID), tape.Node(peer.Message.From), peer.Message.Raft.Entries)
+		if m := peer.Message.Raft; m.Kind == raft.PreVote || m.Kind == raft.Vote {
+			o.voteAsked(s, peer.Message.From, m)
+		}
+	}
+	if role := s.Status.Raft.Role; role.Kind == raft.Leader && role != s.was.Role {
+		o.elected(s)
 	}
 	calls, _ := in.(replica.Calls)
 	for _, c := range calls.List {
 		if a := o.attempts[attemptKey{commandKey{c.Device, c.DSeq}, c.ID}]; a.call != nil {
-			o.add(a.call, tape.Hop{Kind: tape.HopArrival, On: tape.Node(s.ID), Peer: a.call.By, Sent: a.sent})
+			o.add(a.call, tape.Hop{Kind: tape.HopArrival, On: tape.Node(s.ID), Peer: a.call.By, Sent: a.sent, Attempt: a.sent})
 		}
-	}
-}
-
-// entriesArrived notes only the first arrival of each entry at a server.
-func (o *outliner) entriesArrived(on, from tape.Who, entries []raft.Entry) {
-	for i := range entries {
-		call, entry := o.callIn(&entries[i]), uint64(entries[i].Index)
-		if call != nil && !slices.ContainsFunc(call.Hops, func(h tape.Hop) bool { return h.On == on && h.Entry == entry }) {
-			o.add(call, tape.Hop{Kind: tape.HopArrival, On: on, Peer: from, Sent: o.sentBy(from), Entry: entry})
-		}
-	}
-}
-
-func (o *outliner) saveBegun(s *Server, save *replica.Save) {
-	for _, e := range save.Append {
-		o.add(o.callIn(&e), tape.Hop{Kind: tape.HopSave, On: tape.Node(s.ID), Entry: uint64(e.Index)})
 	}
 }
 

@@ -89,6 +89,10 @@ func (t taper) died(s *Server, there bool) {
 	if there {
 		f.Kind = tape.FactKept
 	}
+	if entries := s.Disk.InFlight.Append; there && len(entries) > 0 {
+		f.M = uint64(entries[len(entries)-1].Index)
+	}
+	s.w.outliner.saveInterrupted(s, there)
 	t.Tell(f)
 }
 

@@ -52,6 +52,16 @@ export const shorten = (text, most) => (text.length > most ? text.slice(0, most 
 /** @param {string} text */
 export const capitalize = (text) => text.replace(/^[a-z](?!\d)/, (letter) => letter.toUpperCase());
 
+/**
+ * Scrolls a list to a row, but not the page, and not after a click on it.
+ * @param {Element} list @param {number} place
+ */
+export function scrollToRow(list, place) {
+  if (place < 0 || list.children[place].matches(':focus-within')) return;
+  const [frame, row] = [list, list.children[place]].map((e) => e.getBoundingClientRect());
+  if (row.top < frame.top || row.bottom > frame.bottom) list.scrollTop += row.top - frame.top - frame.height / 3;
+}
+
 /** A row of a list of events. @param {number} at @param {string} text @param {() => void} act */
 export function timedRow(at, text, act, className = '') {
   return element('li', className, button('row', act, element('span', 'time', seconds(at)), element('span', '', text)));

@@ -1,33 +1,53 @@
 // One call, from its first attempt to its delivery: as arrows in the picture, and as a numbered list.
-import { byId, count, duration, field, seconds, shorten, timedRow } from './elements.js';
+import { byId, count, duration, field, scrollToRow, seconds, shorten, timedRow } from './elements.js';
 import { arrow, badge, bar, label, laneOf } from './lanes.js';
-import { attemptsOf } from './run.js';
+import { isLesson, overlaps } from './run.js';
+
+/**
+ * The hops of a call, and between them the faults and the cluster's events of that time.
+ * @param {Run} run @param {Call} call @returns {Hop[]}
+ */
+function hopsOf(run, call) {
+  const span = { from: call.from, until: call.hops.at(-1)?.at ?? call.until };
+  const faults = run.faults
+    .filter((f) => !f.faint && overlaps(f, span) && (f.on[0] !== 'c' || f.on === call.on))
+    .map((f) => ({ kind: 'fault', at: f.from, on: f.on, text: f.text, word: '', lost: true }));
+  const events = run.cluster.filter(({ at }) => span.from <= at && at <= span.until);
+  return [...faults, ...events, ...call.hops].sort((a, b) => a.at - b.at);
+}
 
 /**
  * The hops that get a number. An arrival is only the tip of an arrow, and hops of one moment share a number.
- * @param {Call} call
+ * @param {Run} run @param {Call} call
  */
-export function numberedHops(call) {
+export function numberedHops(run, call) {
   /** @type {Hop[]} */
   const hops = [];
-  for (const hop of call.hops.filter((hop) => hop.kind !== 'arrival')) {
+  for (const hop of hopsOf(run, call).filter((hop) => hop.kind !== 'arrival')) {
     const before = hops.at(-1)?.at === hop.at ? hops.pop() : undefined;
-    hops.push(before ? { ...hop, text: `${before.text} ${hop.text}` } : hop);
+    const main = !before || hop.kind === 'attempt' ? hop : before;
+    hops.push(before ? { ...main, text: `${before.text} ${hop.text}` } : hop);
   }
   return hops;
 }
 
-/** The moments that need room in the picture. @param {Call} call */
-export const timesOfCall = (call) => [
+/** The moments that need room in the picture. @param {Run} run @param {Call} call */
+export const timesOfCall = (run, call) => [
   call.from,
   call.until,
-  ...call.hops.flatMap((hop) => [hop.at, hop.sent ?? hop.at]),
+  ...hopsOf(run, call).flatMap((hop) => [hop.at, hop.sent ?? hop.at]),
 ];
+
+/** The class that gives a hop its colour. @param {Hop} hop */
+function toneOf(hop) {
+  if (hop.lost) return 'lost';
+  return hop.kind === 'cluster' ? 'append' : '';
+}
 
 /** @param {Canvas} c @param {Call} call */
 export function drawFollowed(c, call) {
   bar(c, call, laneOf(c, call.on), 6, 'call message');
-  for (const { peer, sent, lost, kind, text, word, at, on } of call.hops) {
+  for (const { peer, sent, lost, kind, text, word, at, on } of hopsOf(c.run, call)) {
     const [x, y, other] = [c.scale.x(at), laneOf(c, on), laneOf(c, peer ?? on)];
     if (sent) arrow(c, [c.scale.x(sent), other, x, y], on[0] === peer?.[0] ? 'append' : 'client', false, text);
     if (sent && kind === 'answer' && word !== 'acknowledged') {
@@ -35,9 +55,9 @@ export function drawFollowed(c, call) {
     }
     if (lost && kind === 'attempt') arrow(c, [x, y, x + 10, other + 14], '', true, text);
   }
-  for (const [i, hop] of [...numberedHops(call).entries()].reverse()) {
+  for (const [i, hop] of [...numberedHops(c.run, call).entries()].reverse()) {
     const [x, y] = [c.scale.x(hop.at), laneOf(c, hop.on)];
-    badge(c, x, y, i + 1, hop.lost ? 'lost' : '');
+    badge(c, x, y, i + 1, toneOf(hop));
     const start = Math.min(x - 3 * hop.word.length, c.right - 6 * hop.word.length);
     if (hop.kind !== 'answer' || hop.word === 'acknowledged') [21, -13].some((dy) => label(c, start, y + dy, hop.word));
   }
@@ -45,13 +65,14 @@ export function drawFollowed(c, call) {
 
 /**
  * The message with most to tell: the slowest that was acknowledged, unless it took dozens of attempts.
- * Those with a retry come first, and then those of the plan's own clients.
+ * Those with a retry come first, and then those of the plan's own clients. A lesson is about its first message.
  * @param {Run} run
  */
 export function suggestedMessage(run) {
+  if (isLesson(run)) return run.messages.at(0);
   /** @param {Call} call */
-  const score = (call) => (call.outcome === 'acknowledged' && attemptsOf(call) < 30 ? call.until - call.from : 0);
-  const retried = run.messages.filter((call) => score(call) > 0 && attemptsOf(call) > 1);
+  const score = (call) => (call.outcome === 'acknowledged' && call.attempts < 30 ? call.until - call.from : 0);
+  const retried = run.messages.filter((call) => score(call) > 0 && call.attempts > 1);
   const candidates = retried.length ? retried : run.messages;
   const own = candidates.filter((call) => run.clients.includes(call.on));
   return (own.length ? own : candidates).toSorted((a, b) => score(b) - score(a)).at(0);
@@ -63,13 +84,16 @@ export function listHops(run, chosen, goTo) {
     if (!call.body && call !== chosen) return [];
     const text = call.body ? `“${shorten(call.body, 24)}”` : shorten(call.text, 30);
     return new Option(
-      `${text} from ${call.on} at ${seconds(call.from, 2)}, ${count(attemptsOf(call), 'attempt')}`,
+      `${text} from ${call.on} at ${seconds(call.from, 2)}, ${count(call.attempts, 'attempt')}`,
       `${i}`,
     );
   });
   byId('messages').replaceChildren(...options);
   byId('messages').hidden = field('mode-call').disabled = !chosen;
-  byId('outcome').textContent = 'No message was sent in this run.';
+  byId('outcome').textContent = run.passed
+    ? 'No message was sent in this run.'
+    : `The checker ${run.checker} has stopped the run before any message was sent. ` +
+      `parleysim play --no-checker=${run.checker} lets it go on.`;
   byId('hops').replaceChildren();
   if (!chosen) return;
   field('messages').value = String(run.calls.indexOf(chosen));
@@ -78,7 +102,16 @@ export function listHops(run, chosen, goTo) {
   byId('outcome').textContent = `${chosen.on} wants to ${wish}: ${chosen.outcome}${after}.`;
   const wait = (chosen.hops.at(0)?.at ?? chosen.from) - chosen.from;
   if (wait > 1e8) byId('outcome').append(` It waits in the client for ${duration(wait)} before its first attempt.`);
-  for (const hop of numberedHops(chosen)) {
-    byId('hops').append(timedRow(hop.at, hop.text, () => goTo(hop.at), hop.lost ? 'lost' : ''));
+  for (const hop of numberedHops(run, chosen)) {
+    byId('hops').append(timedRow(hop.at, hop.text, () => goTo(hop.at), toneOf(hop)));
   }
+}
+
+/** Marks the last hop up to t in the list, and says how many follow. @param {Hop[]} hops @param {number} t */
+export function markHop(hops, t) {
+  const place = hops.findLastIndex((hop) => hop.at <= t);
+  [...byId('hops').children].forEach((row, i) => row.classList.toggle('active', i === place));
+  scrollToRow(byId('hops'), place);
+  byId('progress').textContent = place < 0 ? count(hops.length, 'step') : `Step ${place + 1} of ${hops.length}`;
+  field('next').disabled = place === hops.length - 1;
 }

@@ -107,7 +107,7 @@ function joinTerms(states) {
   const joined = [];
   for (const s of states) {
     const last = joined.findLast((before) => before.on === s.on);
-    if (last?.state === s.state && s.state !== 'leader') last.until = s.until;
+    if (last?.state === s.state && (s.state !== 'leader' || last.term === s.term)) last.until = s.until;
     else joined.push({ ...s });
   }
   return joined;
@@ -149,7 +149,8 @@ export function drawFaults(c) {
     c.labels.push({ x: x - 5, y: y + 4, width: 10 });
   }
   for (const { f, x, y } of marks.filter(({ f }) => few || !f.faint)) {
-    const texts = few ? [f.text.split('. ')[0].replace(/\.$/, ''), f.kind] : [f.kind];
+    const word = f.kind.replace(/-when$/, '').replaceAll('-', ' ');
+    const texts = few ? [f.text.split('. ')[0].replace(/\.$/, ''), word] : [word];
     texts.some((text) => label(c, x + 9, y + 4, text, f.faint ? 'soft' : 'of-fault'));
   }
 }

@@ -1,5 +1,5 @@
 // The cluster at the chosen moment: servers, links, logs, and what is going on.
-import { button, byId, element, seconds, shape, table } from './elements.js';
+import { button, byId, element, scrollToRow, seconds, shape, table } from './elements.js';
 import { PHASES } from './lanes.js';
 import { covers, logAt, placeAt, stateAt } from './run.js';
 
@@ -8,23 +8,20 @@ export function showMoment(run, t) {
   byId('when').textContent = `The cluster at ${seconds(t)}`;
   drawCluster(run, t);
   const rows = run.servers.map((name) => {
-    const { state, term } = stateAt(run, name, t);
+    const { state, term, logTerm } = stateAt(run, name, t);
     const [memory, disk, commit] = logAt(run, name, t);
     const down = state === 'down' || state === 'stopped';
-    return down ? [name, state, '–', '–', disk, '–'] : [name, state, term, memory, disk, commit];
+    return down
+      ? [name, state, '–', '–', disk, '–']
+      : [name, state, term, memory && `${memory} of term ${logTerm}`, disk, commit];
   });
-  byId('logs').replaceChildren(table(['', 'role', 'term', 'log', 'on disk', 'commit'], rows));
+  byId('logs').replaceChildren(table(['', 'role', 'term', 'last entry', 'on disk', 'commit'], rows));
   byId('phase').textContent = PHASES[run.phases.findLast((phase) => phase.from <= t)?.name ?? 'chaos'];
   run.faults.forEach((f, i) => byId('faults').children[i].classList.toggle('active', f.from === t || covers(f, t)));
-  scrollToFault(run.faults.findLastIndex((f) => f.from <= t));
-}
-
-/** Scrolls the list of faults, but not the page, and not while somebody uses the list. @param {number} place */
-function scrollToFault(place) {
-  const list = byId('faults');
-  if (place < 0 || list.matches(':focus-within')) return;
-  const [frame, row] = [list, list.children[place]].map((e) => e.getBoundingClientRect());
-  if (row.top < frame.top || row.bottom > frame.bottom) list.scrollTop += row.top - frame.top - frame.height / 2;
+  scrollToRow(
+    byId('faults'),
+    run.faults.findLastIndex((f) => f.from <= t),
+  );
 }
 
 /** @param {Run} run @param {number} t */

@@ -107,7 +107,9 @@ function applyEdit(edit, words) {
       (call) => Math.abs(call.from - at) < 1e3 && call.on === edit.on && edit.text && call.body?.startsWith(edit.text),
     );
     if (sent) viewer.chooseCall(sent);
-    viewer.draw();
+    // An edit comes just after the events of its moment, and the cursor must not stay before it.
+    const struck = run.faults.findLast((f) => f.kind === edit.do && Math.abs(f.from - at) < 1e3);
+    viewer.goTo((sent ?? struck)?.from ?? at);
     return `At ${seconds(at)}, ${words}.`;
   });
 }

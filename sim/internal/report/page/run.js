@@ -43,11 +43,11 @@ export const covers = (interval, t) => interval.from <= t && t < interval.until;
 
 /** @param {Run} run @param {string} server @param {number} t */
 export function stateAt(run, server, t) {
-  return run.states.find((s) => s.on === server && covers(s, t)) ?? { state: 'down', term: 0 };
+  return run.states.find((s) => s.on === server && covers(s, t)) ?? { state: 'down', term: 0, logTerm: 0 };
 }
 
 /** Where a log ends: in memory, on disk, and committed. @param {Run} run @param {string} server @param {number} t */
 export const logAt = (run, server, t) => run.logs[server].map((list) => list[placeAt(list, t)].index);
 
-/** @param {Call} call */
-export const attemptsOf = (call) => call.hops.filter((hop) => hop.kind === 'attempt').length;
+/** A lesson's note has a title and a text. @param {Run} run */
+export const isLesson = (run) => run.note.includes('\n');

@@ -35,7 +35,7 @@ function showHeader(run) {
     return n ? `${n} ${outcome}` : [];
   });
   const messages = run.underLoad ? 'not drawn in a world under load' : outcomes.join(', ') || 'none';
-  const totals = `Faults: ${run.struck}. Messages: ${messages}.`;
+  const totals = `Faults: ${run.struck}. Chat messages: ${messages}.`;
   let [head, ...lines] = lesson.length ? [title, ...lesson] : [run.head, totals, title];
   if (!run.passed) [head, lines] = [run.head, [`This must hold: ${run.want}.`, ...run.got]];
   const verdict = run.passed ? 'Passed' : `Failed: ${run.checker}`;

@@ -8,6 +8,7 @@ interface ServerState extends Interval {
   on: string;
   state: string;
   term: number;
+  logTerm: number; // of its last entry
 }
 interface Fault extends Interval {
   on: string;
@@ -30,6 +31,7 @@ interface Call extends Interval {
   text: string;
   body?: string;
   outcome: string;
+  attempts: number;
   hops: Hop[];
 }
 
@@ -95,6 +97,7 @@ interface Picture {
   cuts: (Interval & { on: string; to: string })[];
   faults: Fault[];
   calls: Call[];
+  cluster: Hop[]; // what concerns all calls
   steps: Step[];
   packets: Packet[];
   saves: Save[];

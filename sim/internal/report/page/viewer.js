@@ -1,10 +1,10 @@
 // What the picture shows, and how mouse, touch and keyboard change that.
 import { byId, field, seconds } from './elements.js';
-import { drawFollowed, listHops, numberedHops, suggestedMessage, timesOfCall } from './follow.js';
+import { drawFollowed, listHops, markHop, numberedHops, suggestedMessage, timesOfCall } from './follow.js';
 import { drawAxis, drawCalls, drawCuts, drawFaults, drawMoment, drawNames, drawServers, layOutLanes } from './lanes.js';
 import { describeEvent, showMoment } from './moment.js';
 import { drawPackets, filterSteps } from './packets.js';
-import { covers, placeAt } from './run.js';
+import { covers, isLesson, placeAt } from './run.js';
 import { clamp, eventScale, linearScale } from './scale.js';
 import { showTexts } from './texts.js';
 
@@ -57,9 +57,26 @@ export class Viewer {
     this.steps = filterSteps(run, field('filter').value);
     if (!keepView || wasWhole) this.setRange(0, run.end);
     else this.setRange(this.range.from, this.range.until - this.range.from);
-    const telling = run.faults.length === 1 ? run.faults[0].from : Math.round(run.chaos / 3e8) * 1e8;
-    const first = run.passed ? telling : run.steps[run.here].t;
-    this.goTo(keepView ? this.at : first, same ? this.mode : 'timeline');
+    if (keepView) this.goTo(this.at, same ? this.mode : 'timeline');
+    else this.goToStart();
+  }
+
+  /** A failure opens where it shows, a lesson with faults at its first step, and other runs in the chaos phase. */
+  goToStart() {
+    const { run } = this;
+    const hops = isLesson(run) && run.faults.length ? this.hops() : [];
+    if (!run.passed) {
+      const { t } = run.steps[run.here];
+      this.goTo(t, hops.some((hop) => hop.at === t) ? 'call' : 'timeline');
+    } else if (hops.length) {
+      this.goTo(hops[0].at, 'call');
+    } else {
+      this.goTo(run.faults.length === 1 ? run.faults[0].from : Math.round(run.chaos / 3e8) * 1e8, 'timeline');
+    }
+  }
+
+  hops() {
+    return this.call ? numberedHops(this.run, this.call) : [];
   }
 
   /** @param {Call | undefined} call */
@@ -89,7 +106,7 @@ export class Viewer {
 
   /** Chooses a moment, and brings it into view. @param {number} t */
   goTo(t, mode = this.mode) {
-    const times = mode === 'call' && this.mode !== 'call' && this.call ? timesOfCall(this.call) : [t];
+    const times = mode === 'call' && this.mode !== 'call' && this.call ? timesOfCall(this.run, this.call) : [t];
     if (t < Math.min(...times) || t > Math.max(...times)) t = times[0];
     this.at = clamp(t, 0, this.run.end);
     const length = this.range.until - this.range.from;
@@ -117,7 +134,7 @@ export class Viewer {
 
   /** The moments at which the cursor can stand. The timeline has none: it can stand anywhere there. */
   stops() {
-    if (this.mode === 'call' && this.call) return numberedHops(this.call).map((hop) => hop.at);
+    if (this.mode === 'call') return this.hops().map((hop) => hop.at);
     return this.mode === 'packets' ? this.steps.map((step) => step.t) : [];
   }
 
@@ -177,8 +194,8 @@ export class Viewer {
     const [root, room] = [byId('picture'), Math.max(200, byId('stage').clientWidth)];
     const left = room > 600 ? 76 : 48;
     const steps = this.stepsInView(room - left);
-    const events = mode === 'call' && call ? timesOfCall(call) : steps.map((step) => step.t);
-    const right = Math.max(room, mode === 'call' ? left + 24 * new Set(events).size : 0) - 8;
+    const events = mode === 'call' && call ? timesOfCall(run, call) : steps.map((step) => step.t);
+    const right = Math.max(room, mode === 'call' ? left + 40 * new Set(events).size : 0) - 8;
     const scale = mode === 'timeline' ? linearScale(this.range, left, right) : eventScale(events, left, right);
     const c = {
       run,
@@ -217,8 +234,9 @@ export class Viewer {
     const values = { valuemax: run.end / 1e9, valuenow: at / 1e9, valuetext: seconds(at) };
     for (const [name, value] of Object.entries(values)) byId('stage').setAttribute(`aria-${name}`, String(value));
     showMoment(run, at);
-    const hops = mode === 'call' && this.call ? numberedHops(this.call).filter((hop) => hop.at === at) : [];
-    const text = [...hops, ...run.faults.filter((f) => f.from === at)].map((item) => item.text).join(' ');
+    const hops = mode === 'call' ? this.hops() : [];
+    markHop(hops, at);
+    const text = (hops.find((hop) => hop.at === at) ?? run.faults.find((f) => f.from === at))?.text;
     const parts = mode === 'packets' ? describeEvent(run, at, (t) => this.goToEvent(t)) : [text || HELP];
     byId('detail').replaceChildren(...parts);
   }
@@ -228,13 +246,13 @@ export class Viewer {
 function listenToControls(v) {
   for (const mode of MODES) byId(`mode-${mode}`).onclick = () => v.goTo(v.at, mode);
   byId('earlier').onclick = () => v.step(-1);
-  byId('later').onclick = () => v.step(1);
+  byId('later').onclick = byId('next').onclick = () => v.step(1);
   byId('zoom-in').onclick = () => v.zoom(2);
   byId('zoom-out').onclick = () => v.zoom(1 / 2);
   byId('whole').onclick = () => v.showRange({ from: 0, until: v.run.end });
   byId('filter').onchange = () => v.applyFilter();
   byId('messages').onchange = () => v.follow(v.run.calls[Number(field('messages').value)]);
-  for (const list of ['hops', 'faults', 'story']) {
+  for (const list of ['faults', 'story']) {
     byId(list).onclick = (e) => {
       if (e.detail > 0) byId('stage').scrollIntoView({ block: 'nearest' }); // a keyboard's focus must stay in view
     };

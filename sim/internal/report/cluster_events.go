@@ -1,0 +1,66 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/raft"
+	"parley/sim/internal/tape"
+)
+
+// clusterEvents tells what concerns all calls: crashes, restarts, elections, and links that return. The page puts
+// these and the faults between the hops of the call that it follows.
+func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
+	for i := range d.c.Tape.Facts {
+		f := &d.c.Tape.Facts[i]
+		if word, text := serverEventWords(d.c.Tape, f); text != "" {
+			events = append(events, pageHop{Kind: "cluster", At: d.times[f.Step], On: f.On.String(), Word: word, Text: text})
+		}
+	}
+	for _, r := range o.Refusals {
+		text := fmt.Sprintf("%v asks for votes%s, and %v refuses: the log of %[1]v ends at %[4]v, and its own at %v.",
+			r.Candidate, only(r.PreVote, " in a pre-vote"), r.Voter, r.CandidateLog, r.VoterLog)
+		events = append(events, pageHop{Kind: "cluster", At: d.times[r.Step], On: r.Voter.String(), Word: "no vote",
+			Text: text, Peer: r.Candidate.String(), Sent: d.times[r.Sent]})
+	}
+	return append(events, d.reconnections(o.Links)...)
+}
+
+// reconnections are the moments at which the last cut link returns. Each is drawn at the end that had lost more.
+func (d *picturing) reconnections(changes []tape.LinkChange) (events []pageHop) {
+	cut, lost := 0, map[tape.Who]int{}
+	for _, c := range changes {
+		if c.Cut {
+			cut++
+			lost[c.From]++
+			lost[c.To]++
+			continue
+		}
+		cut--
+		if cut > 0 {
+			continue
+		}
+		on := c.From
+		if lost[c.To] > lost[on] {
+			on = c.To
+		}
+		clear(lost)
+		events = append(events, pageHop{Kind: "cluster", At: d.times[c.Step], On: on.String(), Word: "links back",
+			Text: "The links between the servers work again."})
+	}
+	return events
+}
+
+func serverEventWords(t *tape.Tape, f *tape.Fact) (word, text string) {
+	isFault := func(g tape.Fact) bool { return g.Kind == tape.FactFault }
+	switch {
+	case f.On.Kind != 'n':
+	case f.Kind == tape.FactDied && !slices.ContainsFunc(t.FactsOf(f.Step), isFault): // a fault tells its own crash
+		return "down", fmt.Sprintf("%v goes down.", f.On)
+	case f.Kind == tape.FactBorn && f.N > 1:
+		return "restart", fmt.Sprintf("%v restarts. The log on its disk ends at entry %d.", f.On, f.M)
+	case f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader:
+		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N, listOf(voters(t, f, f.Step)))
+	}
+	return "", ""
+}

@@ -1,0 +1,98 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/replica"
+	"parley/sim/internal/tape"
+)
+
+// attempt is one try of a call, with its fate.
+type attempt struct {
+	tape.Hop
+	places  []int // of the attempt, its arrival and its answer among the call's hops
+	arrived bool
+	answer  tape.Hop // zero: none came
+	written bool     // its server has made an entry of it
+}
+
+func attemptsOf(c *tape.Call) (all []*attempt) {
+	byStep, lastAt := map[int]*attempt{}, map[tape.Who]*attempt{}
+	for i, h := range c.Hops {
+		switch a := byStep[h.Attempt]; {
+		case h.Kind == tape.HopAttempt:
+			byStep[h.Step] = &attempt{Hop: h, places: []int{i}}
+			all = append(all, byStep[h.Step])
+		case h.Kind == tape.HopSave && lastAt[h.On] != nil && senderOf(h, c.Hops[:i]) == (tape.Who{}):
+			lastAt[h.On].written = true
+		case a == nil:
+		case h.Kind == tape.HopArrival:
+			a.places, a.arrived, lastAt[h.On] = append(a.places, i), true, a
+		case h.Kind == tape.HopAnswer:
+			a.places, a.answer = append(a.places, i), h
+		}
+	}
+	return all
+}
+
+func (a *attempt) foundNoLeader() bool {
+	return !a.arrived || !a.written && a.answer.Code == string(replica.NotLeader)
+}
+
+// foldRetries puts one hop in the place of each series of retries that found no leader. It stands where they end.
+func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
+	for from := 1; from < len(attempts); from++ {
+		to, places := from, []int{}
+		for ; to < len(attempts) && attempts[to].foundNoLeader(); to++ {
+			places = append(places, attempts[to].places...)
+		}
+		if series := attempts[from:to]; len(series) > 1 {
+			last := slices.Max(places)
+			folded := pageHop{Kind: "retries", At: hops[last].At, On: series[0].On.String(),
+				Word: fmt.Sprint(len(series), " retries"), Text: retriesText(series)}
+			if to < len(attempts) {
+				folded.Text += backoffText(series, attempts[to].Peer)
+			}
+			for _, i := range places {
+				hops[i] = pageHop{}
+			}
+			hops[last] = folded
+		}
+		from = to
+	}
+	return slices.DeleteFunc(hops, func(h pageHop) bool { return h.Kind == "" })
+}
+
+// backoffText explains why a series has avoided the server that took the next attempt, if answers had named it.
+func backoffText(series []*attempt, next tape.Who) string {
+	unreachable := false
+	for i, a := range series[:len(series)-1] {
+		if a.Peer == next {
+			unreachable = !a.arrived
+		}
+		if unreachable && a.answer.Leader == next && series[i+1].Peer != next {
+			return fmt.Sprintf(" Answers have named %v as the leader, but a client backs off from a server "+
+				"that it could not reach.", next)
+		}
+	}
+	return ""
+}
+
+func retriesText(series []*attempt) string {
+	lost := 0
+	for _, a := range series {
+		if !a.arrived {
+			lost++
+		}
+	}
+	var fates []string
+	if lost > 0 {
+		fates = append(fates, fmt.Sprintf("%d did not arrive", lost))
+	}
+	if n := len(series) - lost; n > 0 {
+		fates = append(fates, fmt.Sprintf(`%d got the answer "not the leader"`, n))
+	}
+	return fmt.Sprintf("Meanwhile %v has made %d more attempts: %s.", series[0].On, len(series), strings.Join(fates, ", and "))
+}

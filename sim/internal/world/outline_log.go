@@ -1,0 +1,136 @@
+package world
+
+import (
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/tape"
+)
+
+// The part of the outline that follows a call's entries through logs, disks and elections.
+
+func positionOf(e *raft.Entry) tape.Position { return tape.Position{Index: e.Index, Term: e.Term} }
+
+// entriesArrived notes only the first arrival of each entry at a server.
+func (o *outliner) entriesArrived(on, from tape.Who, entries []raft.Entry) {
+	for i := range entries {
+		call, entry := o.callIn(&entries[i]), positionOf(&entries[i])
+		if call != nil && !hasArrived(call, on, entry) {
+			o.add(call, tape.Hop{Kind: tape.HopArrival, On: on, Peer: from, Sent: o.sentBy(from), Entry: entry})
+		}
+	}
+}
+
+// hasArrived says that a server has got an entry, and has not lost it since.
+func hasArrived(call *tape.Call, on tape.Who, entry tape.Position) bool {
+	for _, h := range slices.Backward(call.Hops) {
+		if h.On == on && h.Entry == entry {
+			return h.Kind != tape.HopLoss && h.Kind != tape.HopDrop
+		}
+	}
+	return false
+}
+
+func (o *outliner) saveBegun(s *Server, save *replica.Save) {
+	on := tape.Node(s.ID)
+	for i := save.CutFrom; i > 0 && i <= s.Disk.Last(); i++ {
+		e, ok := s.Disk.Entry(i)
+		if ok && !slices.ContainsFunc(save.Append, func(a raft.Entry) bool { return a.Chain == e.Chain }) {
+			o.add(o.callIn(&e), tape.Hop{Kind: tape.HopDrop, On: on, Entry: positionOf(&e)})
+		}
+	}
+	for _, e := range save.Append {
+		call := o.callIn(&e)
+		o.add(call, tape.Hop{Kind: tape.HopSave, On: on, Entry: positionOf(&e)})
+		if call != nil && !call.Has(tape.HopCommit) && !slices.Contains(o.written, call) {
+			o.written = append(o.written, call)
+		}
+	}
+}
+
+// saveInterrupted notes what a crash has made of the save in flight.
+func (o *outliner) saveInterrupted(s *Server, kept bool) {
+	kind := tape.HopLoss
+	if kept {
+		kind = tape.HopKept
+	}
+	for _, e := range s.Disk.InFlight.Append {
+		o.add(o.callIn(&e), tape.Hop{Kind: kind, On: tape.Node(s.ID), Entry: positionOf(&e)})
+	}
+}
+
+func (o *outliner) noteCommits() {
+	log := o.w.Checks.Log
+	for i := o.committed; i < len(log); i++ {
+		e := &log[i]
+		call, on := o.callIn(e), o.w.tape.WhoOf(o.w.tape.Here())
+		o.byEntry[uint64(e.Index)] = call
+		o.add(call, tape.Hop{Kind: tape.HopCommit, On: on, Entry: positionOf(e), Disks: o.disksWith(e)})
+	}
+	o.committed = len(log) // after a restore, that is less than before
+}
+
+func (o *outliner) disksWith(e *raft.Entry) (servers []tape.Who) {
+	for _, s := range o.w.Servers {
+		if held, ok := s.Disk.Durable().Entry(e.Index); ok && held.Chain == e.Chain {
+			servers = append(servers, tape.Node(s.ID))
+		}
+	}
+	return servers
+}
+
+// elected notes which calls the log of a new leader has. A call is followed up to the first leader after its commit.
+func (o *outliner) elected(s *Server) {
+	if n := len(o.Phases); n > 0 && o.Phases[n-1].Name == "epilogue" { // it may have replaced the cluster
+		return
+	}
+	term := s.Status.Raft.Role.Term
+	if term < o.leaderTerm { // late votes have made a leader that is already deposed
+		return
+	}
+	o.leaderTerm = term
+	for _, call := range o.written {
+		if entry, known := s.entryOf(call); known {
+			o.add(call, tape.Hop{Kind: tape.HopNewLeader, On: tape.Node(s.ID), Entry: entry})
+		}
+	}
+	o.written = slices.DeleteFunc(o.written, func(c *tape.Call) bool {
+		return c.Has(tape.HopCommit) || c.Outcome != tape.Unanswered
+	})
+}
+
+// entryOf returns where the server's log has a call, or zero. That is not known if the log is compacted there.
+func (s *Server) entryOf(call *tape.Call) (entry tape.Position, known bool) {
+	known = true
+	for _, h := range call.Hops {
+		if h.Kind != tape.HopSave || h.Entry.Index > s.Status.Raft.Last.Index {
+			continue
+		}
+		mark, ok := s.Machine.Raft().Mark(h.Entry.Index)
+		if ok && mark.Term == h.Entry.Term {
+			return h.Entry, true
+		}
+		known = known && ok
+	}
+	return tape.Position{}, known
+}
+
+// voteAsked notes that a server has refused a candidate whose log is behind its own. It leaves out repeats.
+func (o *outliner) voteAsked(s *Server, from raft.ID, ask *raft.Message) {
+	last := s.Status.Raft.Last
+	isBehind := ask.LogTerm < last.Term || ask.LogTerm == last.Term && ask.Index < last.Index
+	refuses := slices.ContainsFunc(s.Out.Sends, func(m replica.PeerMessage) bool {
+		return m.To == from && m.Raft != nil && m.Raft.Reject
+	})
+	r := tape.RefusedVote{Step: o.w.tape.Here(), Sent: o.sentBy(tape.Node(from)), Voter: tape.Node(s.ID),
+		Candidate: tape.Node(from), PreVote: ask.Kind == raft.PreVote,
+		VoterLog:     tape.Position{Index: last.Index, Term: last.Term},
+		CandidateLog: tape.Position{Index: ask.Index, Term: ask.LogTerm}}
+	isRepeat := slices.ContainsFunc(o.Refusals, func(q tape.RefusedVote) bool {
+		return q.Voter == r.Voter && q.Candidate == r.Candidate && q.CandidateLog == r.CandidateLog
+	})
+	if isBehind && refuses && !isRepeat {
+		o.Refusals = append(o.Refusals, r)
+	}
+}
