@@ -32,8 +32,9 @@ var (
 	untilFlag   = flag.Uint64("until", 0, "with -seed or -plan: stop after this event, and print the state of each server and client")
 	shrinkFlag  = flag.Bool("shrink", false, "with -seed or -plan: reduce a failing world to what the failure needs")
 	saveFlag    = flag.Bool("save", false, "with -shrink: save the small plan in testdata/regress, where TestRegressions runs it")
-	fileFlag    = flag.String("history", "", "with -seed or TestLongHistory: write the clients' calls and answers to this file, for parley check")
-	opsFlag     = flag.Int("operations", 5_000, "how many operations TestLongHistory records")
+	fileFlag    = flag.String("history", "",
+		"with -seed or TestLongHistory: write the clients' calls and answers to this file, for parley check")
+	opsFlag = flag.Int("operations", 5_000, "how many operations TestLongHistory records")
 )
 
 // TestMain runs only the worlds that -seed, -seeds or -plan ask for, unless -run says otherwise. It lets garbage gather longer: a

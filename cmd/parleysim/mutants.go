@@ -88,7 +88,8 @@ A bug of your own needs no header and no number. Change the code, and then run:
 	f.BoolVar(&c.sentinels, "sentinels", false, "try only a small sample of the bugs, each until a seed finds it")
 	f.BoolVar(&c.survivors, "survivors", false, "also try the bugs that the simulator is known to miss; they never fail the run")
 	f.BoolVar(&c.first, "first", false, "go on to the next bug as soon as one seed finds this one")
-	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md first. If it misses, run the bug's fallback test, or other seeds if it has none. Implies --first")
+	f.BoolVar(&c.recheck, "recheck", false, "try the seed in sim/mutants/results.md first. If it misses, "+
+		"run the bug's fallback test, or other seeds if it has none. Implies --first")
 	f.BoolVar(&c.units, "units", true, "also run the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also shrink the first world that finds each bug")
 	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers each bug needs, and write that into sim/mutants/results.md")

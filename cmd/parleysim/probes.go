@@ -108,7 +108,8 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 	if err := os.WriteFile(program+".json", overlay, 0o666); err != nil {
 		return err
 	}
-	out, err := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", program+".json", "-o", program, "./internal/probed/run").CombinedOutput()
+	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", program+".json", "-o", program, "./internal/probed/run")
+	out, err := build.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build the simulator with probes: %w\n%s", err, out)
 	}

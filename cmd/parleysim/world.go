@@ -36,12 +36,15 @@ const (
 )
 
 func (c *conditions) flags(f *pflag.FlagSet, profile string) {
-	f.StringVar(&c.profile, "profile", profile, "size of worlds: lite, std, long, load (work takes time), or mixed (every fourth seed std, the others lite)")
-	f.StringSliceVar(&c.noFaults, "no-fault", nil, "leave out faults of this `KIND`, such as crash; loss, dup, slow and late are those of single packets")
+	f.StringVar(&c.profile, "profile", profile,
+		"size of worlds: lite, std, long, load (work takes time), or mixed (every fourth seed std, the others lite)")
+	f.StringSliceVar(&c.noFaults, "no-fault", nil,
+		"leave out faults of this `KIND`, such as crash; loss, dup, slow and late are those of single packets")
 	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker called `NAME`, such as liveness")
 	f.StringVar(&c.only, "only-checker", "", "turn off all checkers except the one called `NAME`")
 	f.BoolVar(&c.twin, "twin", false, "run every world twice, and fail if the two runs differ")
-	f.StringVar(&c.codec, "codec", "copy", "how servers pass messages: copy, or wire to encode them as in production (with --twin, only in the first run)")
+	f.StringVar(&c.codec, "codec", "copy",
+		"how servers pass messages: copy, or wire to encode them as in production (with --twin, only in the first run)")
 }
 
 // check refuses what no world could be run under.

@@ -26,7 +26,8 @@ func TestRules(t *testing.T) {
 		{"erasing frees a name", "bob erase ann 1 =; x signup ann", " = 3", " ! E_NAME_TAKEN"},
 		{"erasing spares a namesake", "ann delete =; x signup ann = 3; bob erase ann 1 =; y login ann", " = 3", " ! E_NO_SUCH_USER"},
 		{"an unanswered sign-up makes one account", "x signup cat; y login cat = 3; z login cat", " = 3", " = 4"},
-		{"an unanswered deletion is final", "ann delete; x login ann = 1; y login ann ! E_NO_SUCH_USER; z login ann", " ! E_NO_SUCH_USER", " = 1"},
+		{"an unanswered deletion is final", "ann delete; x login ann = 1; y login ann ! E_NO_SUCH_USER; z login ann",
+			" ! E_NO_SUCH_USER", " = 1"},
 
 		{"lost write", one + "ann send bob b", " = 2", " = 1"},
 		{"doubled send", one + "bob page ann", " = 1 1:a", " = 2 1:a 2:a"},
@@ -102,7 +103,8 @@ func TestPictureHasNoMarkup(t *testing.T) {
 	for _, ending := range []string{"1", "2"} {
 		var page strings.Builder
 		err := Check(script("<i> signup <i> = 3; ann send bob </script><i> = "+ending), Options{}).HTML(&page)
-		if text := page.String(); err != nil || !strings.Contains(text, "‹/script›‹i›") || strings.Contains(text, "<i>") || strings.Contains(text, `\u003ci`) {
+		if text := page.String(); err != nil || !strings.Contains(text, "‹/script›‹i›") ||
+			strings.Contains(text, "<i>") || strings.Contains(text, `\u003ci`) {
 			t.Errorf("the text is missing or is markup: %v", err)
 		}
 	}

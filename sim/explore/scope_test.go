@@ -14,8 +14,9 @@ import (
 )
 
 var (
-	scopeFlag = flag.String("scope", tier.Size("quick", "daily"), "what TestScope explores: a scope's name, a group (quick, daily or patient), or new for three nodes without events")
-	setFlag   = flag.String("set", "", "change the scope's limits, such as nodes=2,timeouts=3,impatient=1+3,instant=1,elect=1/2,…")
+	scopeFlag = flag.String("scope", tier.Size("quick", "daily"),
+		"what TestScope explores: a scope's name, a group (quick, daily or patient), or new for three nodes without events")
+	setFlag = flag.String("set", "", "change the scope's limits, such as nodes=2,timeouts=3,impatient=1+3,instant=1,elect=1/2,…")
 )
 
 // What a scope allows is exhausted, and nothing is found.

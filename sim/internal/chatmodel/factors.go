@@ -80,7 +80,9 @@ func (m *Model) refuseEnrolment(a *Account, p chat.Proof) chat.Code {
 	key, codes := p.Factor.Passkey.Key != "", p.Factor.Recovery != ""
 	whole := codes && (key || p.Factor.Seed != "") || a.hasFactors(Now) && p.Factor != chat.NewFactor{}
 	taken := key && slices.ContainsFunc(m.accounts, func(other *Account) bool {
-		return other.Lives() && slices.ContainsFunc(other.Factors().Passkeys, func(f Factor) bool { return f.Passkey.Credential == p.Factor.Passkey.Credential })
+		return other.Lives() && slices.ContainsFunc(other.Factors().Passkeys, func(f Factor) bool {
+			return f.Passkey.Credential == p.Factor.Passkey.Credential
+		})
 	})
 	return cmp.Or(p.Refusal, when(p.Way != chat.ByNewFactor || !whole || taken, chat.BadProof), when(key, m.refuseChallenge(a, p)),
 		when(key && len(a.Factors().Passkeys) >= m.sizes.Passkeys, chat.TooManyPasskeys))

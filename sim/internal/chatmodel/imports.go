@@ -432,7 +432,8 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 	}
 	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Source != "" && v.exists(pos) && !v.Deleted(pos) }) {
 		o := v.originAt(pos)
-		c := chat.ImportedConversation{Source: o.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos), Messages: o.Messages, Mark: o.Mark}
+		c := chat.ImportedConversation{Source: o.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos),
+			Messages: o.Messages, Mark: o.Mark}
 		c.Public = !v.IsDirect() && !v.privateAt(pos)
 		want = append(want, fields(&c))
 	}

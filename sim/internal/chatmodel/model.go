@@ -144,8 +144,8 @@ type outcome struct {
 // Apply takes the next entry that runs, and what core has made of it.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
-	m.at, *w = e.Stamp, outcome{&entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device, invite: e.Evidence.Invite},
-		w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
+	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device, invite: e.Evidence.Invite}
+	m.at, *w = e.Stamp, outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	open := m.warnings
 	warned := filter(when(len(open) > 0, m.accounts), (*Account).isWarned)
@@ -206,7 +206,8 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset,
-		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken, chat.Offboard, chat.Unlink, chat.ResetFactors,
+		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken,
+		chat.Offboard, chat.Unlink, chat.ResetFactors,
 		chat.SetBotOption:
 		return true
 	}

@@ -330,7 +330,9 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 			r.Queued += when(v.IsGroup() && v.Active(Now) || reader != nil, uint64(1))
 			continue
 		}
-		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-int(r.Seq+r.Discarded), true, func(member *Membership) bool { return member.invitedBy(meant) })
+		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-int(r.Seq+r.Discarded), true, func(member *Membership) bool {
+			return member.invitedBy(meant)
+		})
 	}
 	return r
 }

@@ -214,7 +214,9 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	case chat.Post:
 		text = c.Body
 	}
-	reaches := slices.ContainsFunc(mentioned(prose(text), m.Level()), func(name string) bool { return name == "here" || name == "channel" || name == "everyone" })
+	reaches := slices.ContainsFunc(mentioned(prose(text), m.Level()), func(name string) bool {
+		return name == "here" || name == "channel" || name == "everyone"
+	})
 	if v := m.Conversation(r.Conversation); reaches && !v.IsDirect() {
 		return len(v.Members)
 	}

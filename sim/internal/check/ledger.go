@@ -56,7 +56,8 @@ type Decision struct {
 
 func newLedger(k *Checks) Ledger {
 	settings, sizes := k.w.Plan().Settings(), k.w.Plan().Knobs.Sizes
-	return Ledger{Chat: chat.NewSized(settings, sizes), Model: chatmodel.New(settings, sizes, modelObserver{k}), Devices: map[session.DeviceID]*Device{},
+	return Ledger{Chat: chat.NewSized(settings, sizes), Model: chatmodel.New(settings, sizes, modelObserver{k}),
+		Devices:  map[session.DeviceID]*Device{},
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
 }
 

@@ -27,7 +27,8 @@ type Executed struct {
 
 // keepOutcome notes the command that has just run.
 func (l *Ledger) keepOutcome(at raft.Index, req *replica.Request) {
-	e := Executed{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result, Closed: slices.Clone(l.outcome.Closed)}
+	e := Executed{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
+		Closed: slices.Clone(l.outcome.Closed)}
 	if by, ok := e.Command.(chat.ByOperator); ok {
 		e.Command = by.Command
 	}

@@ -90,7 +90,8 @@ func (x *sending) wrongMoment() (rule, why string) {
 	case s.now < t.notBefore:
 		return "sends a notification too soon after the service's last answer", fmt.Sprint("it had to wait for another ", t.notBefore-s.now)
 	case (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) && !slices.ContainsFunc(s.readings, awake):
-		return "sends a notification during a pause or quiet hours", fmt.Sprintf("the settings are %s, and its wall clock has said %v", describe.Value(settings), s.readings)
+		return "sends a notification during a pause or quiet hours",
+			fmt.Sprintf("the settings are %s, and its wall clock has said %v", describe.Value(settings), s.readings)
 	}
 	return "", ""
 }

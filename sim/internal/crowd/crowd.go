@@ -2,7 +2,8 @@
 // good and bad ones, and read everything in every way while those commit. It checks nothing: chatmodel does.
 //
 // The clients of a world cannot do this. Each of their calls costs a stream and a place in an outbox, and their history may have only
-// few refusals that the judge has no rule for. So the crowd comes last, talks to the servers directly, and takes what it knows from the model.
+// few refusals that the judge has no rule for. So the crowd comes last, talks to the servers directly, and
+// takes what it knows from the model.
 package crowd
 
 import (
@@ -19,7 +20,7 @@ import (
 
 // Cluster is what the crowd needs of a world. Servers are named by any number: it picks one of those that are up.
 type Cluster interface {
-	Turns
+	turns
 	// Commit gives commands to the leader and queries to a server, all at once, and waits for the results of the commands.
 	Commit(orders []Order, server int, queries []Order)
 	// Attach asks a server for a feed of a device, and returns a way to reach it again.

@@ -65,7 +65,8 @@ func (c *crowd) erasureQuery(v *chatmodel.Conversation) replica.Query {
 }
 
 func (c *crowd) tellErasureStory() {
-	c.tellOneOf(&c.untoldErasure, c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.overtakenSweep, c.overtakenSweep, c.lateTakingBack, c.steadyErasure)
+	c.tellOneOf(&c.untoldErasure, c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.overtakenSweep, c.overtakenSweep,
+		c.lateTakingBack, c.steadyErasure)
 }
 
 // busyRoom makes a room with threads, reactions, pins, mentions and edits. It is nil if that was refused.

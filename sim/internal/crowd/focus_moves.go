@@ -252,6 +252,7 @@ func (e *episode) hook() {
 		e.postTwice(e.secret())
 	default:
 		id := p.Account.UID
-		e.oneOf(pick(e.crowd, e.owner(), e.administrator()), chat.RevokeHook{ID: id}, chat.TakeHook{ID: id}, chat.TakeHook{ID: id, Hash: e.secret()})
+		e.oneOf(pick(e.crowd, e.owner(), e.administrator()), chat.RevokeHook{ID: id}, chat.TakeHook{ID: id},
+			chat.TakeHook{ID: id, Hash: e.secret()})
 	}
 }

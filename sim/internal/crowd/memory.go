@@ -11,7 +11,8 @@ import (
 	"parley/sim/internal/recall"
 )
 
-// A crowd keeps all its calls. It makes them again, at once and much later: as they were, as somebody else, or with a value of another call.
+// A crowd keeps all its calls. It makes them again, at once and much later: as they were, as somebody else,
+// or with a value of another call.
 
 type memory struct {
 	values  recall.Memory

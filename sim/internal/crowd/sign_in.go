@@ -73,8 +73,8 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	if allRules && !cluster.Over() && c.turn("end of sign-in", 0) {
 		c.replaceAdministrator()
-		c.sufferRefusals(renewed)
-		c.endNewestSession(renewed)
+		c.sufferRefusals(employeeName)
+		c.endNewestSession(employeeName)
 		c.returnAfterLeaving(c.somebody())
 	}
 	cluster.SettleSignIns()

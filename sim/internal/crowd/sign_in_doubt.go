@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// renewed is the person of these moves. Were they to link the others, few accounts would keep a second factor.
-const renewed = "vic"
+// employeeName is the person of these moves. Were they to link the others, few accounts would keep a second factor.
+const employeeName = "vic"
 
 // employee signs a person in at the provider, and links the account first if need be. It is nil if that brings no token.
 func (c *signInCrowd) employee(name string) *chatmodel.Account {
@@ -33,7 +33,7 @@ func (c *signInCrowd) employee(name string) *chatmodel.Account {
 // sufferRefusals has the provider refuse everybody. Meanwhile a person tries to approve a device, and may really leave.
 // The leader may change, and the outage may outlast unconfirmed-max.
 func (c *signInCrowd) sufferRefusals(string) {
-	const name = renewed
+	const name = employeeName
 	c.run(c.newcomer(fmt.Sprint("w", c.next())))
 	a := c.employee(name)
 	if a == nil {
@@ -63,7 +63,7 @@ func (c *signInCrowd) sufferRefusals(string) {
 
 // endNewestSession kills the token of a person's latest sign-in, with or without a logout. Their other sessions go on.
 func (c *signInCrowd) endNewestSession(string) {
-	const name = renewed
+	const name = employeeName
 	if c.employee(name) == nil {
 		return
 	}

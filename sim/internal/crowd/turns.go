@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Turns is how a plan leaves out parts of what a crowd does: see plan.Move.
-type Turns interface {
+// turns is how a plan leaves out parts of what a crowd does: see plan.Move.
+type turns interface {
 	// Turn begins a turn, and says whether it takes place. It returns how many commands were left when the plan was recorded.
 	Turn(name string, left int) (int, bool)
 	// Story says whether the turn's story is told, and which one.

@@ -235,7 +235,8 @@ func programCommand(cmd chat.Command) string {
 	case chat.CreateBot:
 		return fmt.Sprintf("make the bot %q, with token %s", c.Name, Hash(c.Hash[:]))
 	case chat.SetBotToken:
-		return fmt.Sprintf("give the bot %q %s", c.Name, either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %s", Hash(c.Hash[:]))))
+		return fmt.Sprintf("give the bot %q %s", c.Name,
+			either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %s", Hash(c.Hash[:]))))
 	case chat.SetBotOption:
 		return fmt.Sprintf("set %s of the bot %q to %d", Value(c.Option), c.Name, c.Value)
 	case chat.NoteRefusal:
@@ -270,7 +271,8 @@ func importCommand(cmd chat.Command) string {
 		}
 		return fmt.Sprintf("import %q as message %d of conversation %d", c.Body, c.Seq, c.Conversation)
 	case chat.FinishRestore:
-		return fmt.Sprintf("%s, as a copy of room %d that the accounts %v read from %v", importCommand(c.Finish), c.Former, c.Finish.Members, c.First)
+		return fmt.Sprintf("%s, as a copy of room %d that the accounts %v read from %v", importCommand(c.Finish),
+			c.Former, c.Finish.Members, c.First)
 	case chat.FinishImport:
 		return fmt.Sprintf("finish the import of conversation %d as %s", c.Conversation, either(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))
 	}

@@ -197,7 +197,8 @@ func TestCardTellsOnlyFaultsThatBearOnTheFailure(t *testing.T) {
 		{ID: 4, At: 3 * second, For: second / 10, Kind: plan.Crash, On: "n2"},
 	}
 	card := Card(failing(t, p))
-	if !strings.Contains(card, "fault: crash of n2") || strings.Count(card, " fault: ") != 1 || !strings.Contains(card, "4 struck, and 1 may bear on this") {
+	if !strings.Contains(card, "fault: crash of n2") || strings.Count(card, " fault: ") != 1 ||
+		!strings.Contains(card, "4 struck, and 1 may bear on this") {
 		t.Error(card)
 	}
 }

@@ -82,7 +82,7 @@ type Stats struct {
 	Porcupine crosscheck.Counts
 
 	EpilogueCalls     int               // answered calls of the epilogue, which the judge and Porcupine have got in histories of their own
-	EpilogueUnjudged  int               // those of them that only Porcupine has got, because they follow a command that the judge has no rule for
+	EpilogueUnjudged  int               // those of them behind a command that the judge has no rule for
 	EpiloguePorcupine crosscheck.Counts // of these histories. Each begins with the commands that its log had already
 
 	ReturnHeat int // like Heat, for pages that have lost their server; only plans with a Load have any

@@ -54,7 +54,8 @@ func secure(c *world.Client, r *plan.Roll, op plan.Op) {
 	case m.Level() < chat.Upkeep:
 		askUpgrade(w, r)
 	case m.Provider().Issuer == "": // without rules, so that no sign-in makes an account
-		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients", RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
+		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients",
+			RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
 	case a == nil || a.IsProgram():
 	case m.Ways(a)[0] == chat.ByPassword && kind < 10, kind == 0:
 		afterProof(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)

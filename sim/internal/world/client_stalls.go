@@ -114,7 +114,8 @@ func (c *Client) judgeAck(in *replica.Ack) {
 	case in.N > c.cursor:
 		c.World.fail("feed", "c%d acknowledges event %d, and has stored only %d", c.Number, in.N, c.cursor)
 	case c.feed.outdatedAck:
-		c.World.fail("restore", "c%d tells the restored cluster what its reader has stored of the old one, where the numbers meant other events", c.Number)
+		c.World.fail("restore", "c%d tells the restored cluster what its reader has stored of the old one, "+
+			"where the numbers meant other events", c.Number)
 	}
 }
 

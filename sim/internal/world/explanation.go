@@ -133,7 +133,8 @@ func (w *World) entryText(index uint64) string {
 	case !ok || !req.Numbered:
 		return cmp.Or(ran, describe.Entry(e))
 	case ran == "":
-		return fmt.Sprintf("%s, as number %d of device %s, which did not run here", describe.Command(req.Command), req.DSeq, describe.Device(req.Device))
+		return fmt.Sprintf("%s, as number %d of device %s, which did not run here", describe.Command(req.Command),
+			req.DSeq, describe.Device(req.Device))
 	default:
 		return fmt.Sprintf("%s (number %d of device %s)", ran, req.DSeq, w.model().DeviceName(chat.DeviceID(req.Device)))
 	}

@@ -35,7 +35,8 @@ func TestMembersChange(t *testing.T) {
 		{`"faults": [{"at": "500ms", "kind": "late-join", "arg": 4}, {"at": "1500ms", "kind": "wrong-change", "on": "n2", "arg": 3}]`, "voters [n1 n2 n3]", coverage.JoinRefused},
 		{`"faults": [{"at": "1s", "kind": "wrong-change", "on": "n2", "arg": 4}]`, "voters [n1 n3 n4]", coverage.LearnerPromoted},
 		// With seed 0, the founders begin at a level that the older version knows.
-		{`"seed": 1, "newest": true, "faults": [{"at": "1500ms", "kind": "downgrade", "on": "n2", "for": "100ms"}]`, "voters [n1 n2 n3]", coverage.OlderStopped},
+		{`"seed": 1, "newest": true, "faults": [{"at": "1500ms", "kind": "downgrade", "on": "n2", "for": "100ms"}]`,
+			"voters [n1 n2 n3]", coverage.OlderStopped},
 		{`"faults": [{"at": "500ms", "kind": "replace-server", "on": "n2"},
 			{"kind": "lost-newcomer", "on": "that one", "when": "newcomer starts", "nth": 1, "for": "1s"}]`, "voters [n1 n3 n5]", coverage.LearnerPromoted},
 		{`"faults": [{"at": "500ms", "kind": "add-server"},

@@ -22,19 +22,14 @@ type outliner struct {
 	leaderTerm raft.Term    // the highest that has had a leader
 
 	byPending map[*pending]*tape.Call
-	byNumber  map[commandKey]*tape.Call
+	byNumber  map[commandNumber]*tape.Call
 	byEntry   map[uint64]*tape.Call // committed ones
 	attempts  map[attemptKey]attemptOfCall
 }
 
-type commandKey struct {
-	device session.DeviceID
-	dseq   uint64 // 0: a read
-}
-
 type attemptKey struct {
-	commandKey
-	id uint64
+	commandNumber // a read has the number 0
+	id            uint64
 }
 
 type attemptOfCall struct {
@@ -47,7 +42,7 @@ func newOutliner(w *World) *outliner {
 		return nil
 	}
 	return &outliner{Outline: tape.OutlineOf(w.tape.Tape), w: w, byPending: map[*pending]*tape.Call{},
-		byNumber: map[commandKey]*tape.Call{}, byEntry: map[uint64]*tape.Call{}, attempts: map[attemptKey]attemptOfCall{}}
+		byNumber: map[commandNumber]*tape.Call{}, byEntry: map[uint64]*tape.Call{}, attempts: map[attemptKey]attemptOfCall{}}
 }
 
 // phase notes that a phase begins now.
@@ -110,7 +105,7 @@ func (o *outliner) callIn(e *raft.Entry) *tape.Call {
 	if _, void := req.Command.(chat.Void); void || err != nil {
 		return nil
 	}
-	return o.byNumber[commandKey{req.Device, req.DSeq}]
+	return o.byNumber[commandNumber{req.Device, req.DSeq}]
 }
 
 func (o *outliner) add(call *tape.Call, h tape.Hop) {
@@ -138,7 +133,7 @@ func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 		o.beginCall(c, c.open[in.ID], describe.Query(c.queries[in.ID]))
 	case session.Answered:
 		r, from := in.Reply, tape.Node(raft.ID(in.Server+1))
-		a := o.attempts[attemptKey{commandKey{c.dev.id, r.DSeq}, r.ID}]
+		a := o.attempts[attemptKey{commandNumber{c.dev.id, r.DSeq}, r.ID}]
 		o.add(a.call, tape.Hop{Kind: tape.HopAnswer, On: tape.Client(c.Number), Peer: from, Sent: o.sentBy(from),
 			Attempt: a.sent, Code: r.Code, Replay: r.Replayed, Leader: tape.Node(raft.ID(r.Leader + 1))})
 	}
@@ -183,7 +178,7 @@ func (o *outliner) callOf(c *Client, id, dseq uint64, command []byte) *tape.Call
 }
 
 func (o *outliner) attempt(c *Client, s *session.ClientSend) {
-	call, key := o.callOf(c, s.For, s.DSeq, s.Command), commandKey{c.dev.id, s.DSeq}
+	call, key := o.callOf(c, s.For, s.DSeq, s.Command), commandNumber{c.dev.id, s.DSeq}
 	if string(s.Command) == string(chat.EncodeCommand(chat.Void{})) {
 		call = nil // it cancels the call
 	}
@@ -208,7 +203,7 @@ func (o *outliner) serverStepped(s *Server, in replica.Input) {
 	}
 	calls, _ := in.(replica.Calls)
 	for _, c := range calls.List {
-		if a := o.attempts[attemptKey{commandKey{c.Device, c.DSeq}, c.ID}]; a.call != nil {
+		if a := o.attempts[attemptKey{commandNumber{c.Device, c.DSeq}, c.ID}]; a.call != nil {
 			o.add(a.call, tape.Hop{Kind: tape.HopArrival, On: tape.Node(s.ID), Peer: a.call.By, Sent: a.sent, Attempt: a.sent})
 		}
 	}

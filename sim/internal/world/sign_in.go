@@ -43,7 +43,8 @@ type signIns struct {
 
 // ProviderFaults is the feature of a company's provider that fails.
 func ProviderFaults() Feature {
-	return Feature{Name: "provider faults", Marks: []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent, wronglyRefused}, Faults: []FaultType{
+	marks := []plan.Mark{codeExchanged, codeSpent, tokenRotated, providerSilent, wronglyRefused}
+	return Feature{Name: "provider faults", Marks: marks, Faults: []FaultType{
 		{plan.FaultSpec{Kind: providerAway, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) { w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1) }},
 		{plan.FaultSpec{Kind: providerRefuses, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) {
 			w.refuseAllTokens(time.Duration(f.For), chat.TokenRefused+chat.TokenFailure(f.Arg%2))

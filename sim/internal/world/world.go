@@ -16,7 +16,7 @@
 //	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd, jobs
 //	history*.go                   what the judge and Porcupine read
 //	trace.go, tape.go, marks.go   what is recorded of a run: its hash, its steps, and the situations that it has met
-//	outline.go                    what the picture shows: the states of servers and links, and the way of each call
+//	outline*.go                   what the picture shows: the states of servers and links, and the way of each call
 //	explanation.go, diagnosis.go  what a failure says beside its rule
 //	feature.go, view.go           what packages workload and check see of all that
 //	load.go                       worlds in which work takes time, which package load runs
