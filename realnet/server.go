@@ -365,7 +365,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	}
 	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "key", s.keys.of(s.home.ID), "boot", s.boot,
 		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", listMembers(serversOf(s.roster.now())), "max-connections", s.guests.limits.Connections,
-		"version", BuildVersion())
+		"version", BuildVersion(), "pace-large-rooms", s.cfg.PaceLargeRooms)
 
 	l := newLoop(s)
 	err := s.lineage.runLoop(ctx, l.run)

@@ -30,6 +30,7 @@ func (l *loop) status() *wire.StatusReply {
 		Quarantine: st.Quarantine, Diverged: st.Diverged, Mending: st.Mending, Aside: st.Aside,
 	}
 	reply.Level, reply.ClearClients = uint32(l.machine.Level()), l.guests.clearClients()
+	reply.NewestLevel, reply.PaceLargeRooms = uint32(l.knows()), l.cfg.PaceLargeRooms
 	for _, id := range st.Behind {
 		reply.Behind = append(reply.Behind, uint64(id))
 	}

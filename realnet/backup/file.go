@@ -56,6 +56,8 @@ type Backup struct {
 	FileRows
 	Contents Contents // whether the bytes of Files are in this file
 
+	Level uint8 // the feature level of its rows. Only a version that knows it can restore them
+
 	ancestors []realnet.Ancestor // of the cluster it was taken from
 	file      io.ReaderAt
 	start     int64 // of the snapshot
@@ -274,6 +276,7 @@ func (b *Backup) check() error {
 		}
 		b.Rows[at]++
 		settings.Take(r)
+		b.Level = max(b.Level, chat.StoredLevel([]row.Row{r}))
 		return b.Take(r)
 	})
 	h.Settings = cmp.Or(settings, h.Settings)

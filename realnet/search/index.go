@@ -65,6 +65,7 @@ type Index struct {
 	writer    sync.Mutex // held to change the file, progress, and what follows
 	needs     int64      // spare bytes without which Run does not build the index
 	partBytes int
+	rebuildAt time.Time         // when it began to replace the file of another version; zero: it is not doing that
 	erased    *erasures         // as last read; nil: not since the file was opened
 	checked   map[uint64]uint64 // by a part's first entry: the version of the erasures of which it has no message
 }
@@ -223,6 +224,10 @@ func (x *Index) step() (*batch, error) {
 		offer(x.newErasures, struct{}{})
 	}
 	x.erased = b.erased
+	if !x.rebuildAt.IsZero() && b.through() == b.stored {
+		x.cfg.Log.Info("the search index is complete again", "took", time.Since(x.rebuildAt).Round(time.Millisecond))
+		x.rebuildAt = time.Time{}
+	}
 	x.publish(b.position, nil)
 	return b, nil
 }
@@ -236,6 +241,7 @@ func (x *Index) open() error {
 	f, at, err := openFile(x.cfg.Dir, x.cfg.History)
 	if errors.Is(err, errOtherFormat) { // as after an upgrade: no failure
 		x.cfg.Log.Info("building the search index again, because another version made it")
+		x.rebuildAt = time.Now()
 		if err = os.RemoveAll(x.cfg.Dir); err == nil {
 			f, at, err = openFile(x.cfg.Dir, x.cfg.History)
 		}

@@ -245,7 +245,13 @@ func TestIndexOfAnotherVersion(t *testing.T) {
 		t.Error("0.2 would use this index")
 	}
 	f.close()
+	var log strings.Builder
+	f.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 	f.finds("ada", "lodz", m)
+	f.finds("ada", "lodz", m)
+	if strings.Count(log.String(), "is complete again") != 1 {
+		t.Errorf("the log should tell of the end once:\n%s", &log)
+	}
 }
 
 // BenchmarkIndex writes batches of 1,000 messages into the index.

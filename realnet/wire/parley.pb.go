@@ -12686,6 +12686,8 @@ type StatusReply struct {
 	WebPush          *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
+	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`            // the newest feature level that it knows; 0: one below 9, or details are hidden
+	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"` // it was started with that flag
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -13124,6 +13126,20 @@ func (x *StatusReply) GetPosts() *PostCounts {
 		return x.Posts
 	}
 	return nil
+}
+
+func (x *StatusReply) GetNewestLevel() uint32 {
+	if x != nil {
+		return x.NewestLevel
+	}
+	return 0
+}
+
+func (x *StatusReply) GetPaceLargeRooms() bool {
+	if x != nil {
+		return x.PaceLargeRooms
+	}
+	return false
 }
 
 type DomainStatus struct {
@@ -19981,7 +19997,7 @@ const file_parley_proto_rawDesc = "" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\x12\x14\n" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x98\x0f\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xe5\x0f\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -20045,7 +20061,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x123\n" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
-	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\"\xb7\x01\n" +
+	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12!\n" +
+	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
+	"\x10pace_large_rooms\x18i \x01(\bR\x0epaceLargeRooms\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
