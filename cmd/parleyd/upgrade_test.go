@@ -7,6 +7,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/tier"
+	"parley/realnet/realnettest"
 )
 
 // The newest level is put in force by the server that runs in the directory. Who names another directory is told what is wrong.
@@ -22,4 +24,34 @@ func TestUpgrade(t *testing.T) {
 			t.Errorf("%d %s%s", code, out, stderr)
 		}
 	}
+}
+
+// A script's upgrade goes on without a server that is down, but warns. It says whether it has changed anything, and
+// backups say on which side of it they were made.
+func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Older: func(int) bool { return false }})
+	c.Leader()
+	for i := range 3 {
+		c.Until("all to know of each other", func() bool { st := c.Status(i); return st != nil && len(st.GetBehind()) == 0 })
+	}
+	c.Stop(2)
+	o := operator{t: t, dir: c.Dir(c.Leader())}
+	backupHas := func(level uint32) {
+		file := t.TempDir() + "/backup"
+		o.sees("backup create "+file, cli.ExitOK, "")
+		o.sees("backup verify "+file, cli.ExitOK, fmt.Sprintf("the backup has feature level %d:", level))
+	}
+	backupHas(c.Status(c.Leader()).GetLevel())
+	for i, want := range []string{"the level has risen from", "nothing was changed"} {
+		code, out, stderr := outcome(t, "upgrade", "--data", o.dir)
+		if code != cli.ExitOK || out != fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel) {
+			t.Fatalf("%d %s%s", code, out, stderr)
+		}
+		if !strings.Contains(stderr, want) || strings.Contains(stderr, "no answer from n3") != (i == 0) {
+			t.Errorf("run %d says %q", i+1, stderr)
+		}
+	}
+	backupHas(uint32(chat.NewestLevel))
 }

@@ -72,12 +72,13 @@ var (
 // explainRecipient says what somebody has given in place of a public key. word is the part of text that is none.
 func explainRecipient(text, word string) error {
 	const form = "A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it"
-	_, missing := os.Stat(word)
+	_, statErr := os.Stat(word)
 	switch {
 	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
 		return errors.New("that is an SSH key, and only keys of age work. " + form)
-	case missing == nil || strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1") || strings.Contains(word, "/"):
-		return errors.New(`that is the path of a file, not a key. Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
+	case statErr == nil || strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1") || strings.Contains(word, "/"):
+		return errors.New(`that is the path of a file, not a key. ` +
+			`Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
 	case strings.Contains(text, "age1") && strings.ContainsAny(text, ":=") && !strings.HasPrefix(word, "age1"):
 		return errors.New("there is other text beside the key, such as a label. Give only the key, age1…")
 	}

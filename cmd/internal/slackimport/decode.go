@@ -68,7 +68,8 @@ func (d *decodedDay) decode(ctx context.Context) error {
 	}
 	err := d.Messages(func(m *slackarchive.Message, raw []byte, at slackarchive.Place) error {
 		blank := m.TS == "" && slackarchive.IsBlank(raw)
-		if piece = append(piece, decoded{m, at, !utf8.Valid(raw), blank}); len(piece) < pieceRecords && at.Offset+int64(at.Size)-piece[0].at.Offset < pieceBytes {
+		piece = append(piece, decoded{m, at, !utf8.Valid(raw), blank})
+		if len(piece) < pieceRecords && at.Offset+int64(at.Size)-piece[0].at.Offset < pieceBytes {
 			return nil
 		}
 		return flush()

@@ -130,7 +130,7 @@ func (f *botFlags) list(ctx context.Context, _ string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "bots": bots})
 	}
-	_, err := fmt.Fprint(f.io.Out, botTable(bots, showsOnScreen(f.io)))
+	_, err := fmt.Fprint(f.io.Out, botTable(bots, cli.OnScreen(f.io)))
 	return err
 }
 

@@ -6,11 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
-
-	"golang.org/x/term"
 
 	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
@@ -71,7 +68,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 
 // dryPlan gives the plan for standard output, and notes for standard error.
 func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) (plan, notes []string) {
-	if out, isFile := f.io.Out.(*os.File); isFile && term.IsTerminal(int(out.Fd())) {
+	if cli.OnScreen(f.io) {
 		return departure.Plan(b, cmd), nil
 	}
 	return departure.PlanForPipe(b, cmd)
@@ -189,7 +186,11 @@ func confirmYes(ctx context.Context, io cli.Stdio, yes bool, inError, inPrompt s
 	if _, typed := cli.TerminalOf(io); !typed {
 		return cli.Fail(cli.ExitUsage, errors.New(inError+" is hard to undo"), "add --yes to do it")
 	}
-	answer, err := cli.PromptLine(ctx, io, inPrompt+" is hard to undo. Type yes to go on: ", false)
+	return askForYes(ctx, io, inPrompt+" is hard to undo.")
+}
+
+func askForYes(ctx context.Context, io cli.Stdio, warning string) error {
+	answer, err := cli.PromptLine(ctx, io, warning+" Type yes to go on: ", false)
 	if err == nil && strings.TrimSpace(answer) != "yes" {
 		err = errors.New("nothing was changed")
 	}

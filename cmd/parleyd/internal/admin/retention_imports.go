@@ -77,8 +77,10 @@ func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
 		cmd := chat.AgeImports{}
 		if byDate {
 			cmd.DateMs, erased = now.UnixMilli(), before.Staying
-			if err := f.confirm(ctx, io, fmt.Sprintf("Imported messages will age by their own dates. By this machine's clock, today is %s.\n"+
-				"This erases %s now, with any files. Pinned ones go too. Erasing cannot be undone.", now.Format(time.DateOnly), overview.Count(erased, "message"))); err != nil {
+			warning := fmt.Sprintf("Imported messages will age by their own dates. By this machine's clock, today is %s.\n"+
+				"This erases %s now, with any files. Pinned ones go too. Erasing cannot be undone.",
+				now.Format(time.DateOnly), overview.Count(erased, "message"))
+			if err := f.confirm(ctx, io, warning); err != nil {
 				return err
 			}
 		}

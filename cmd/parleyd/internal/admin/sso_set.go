@@ -55,7 +55,8 @@ func newSSOSet(shared *ssoFlags) *cobra.Command {
 	f.flags.StringVar(&f.options.Page, "url", "", "people open the page at `URL` (default: as the servers say)")
 	f.flags.StringSliceVar(&f.provider.Domains, "allow-domain", nil, "admit people with a verified address in `DOMAIN`; can be repeated")
 	f.flags.StringArrayVar(&f.provider.Groups, "allow-group", nil, "admit the members of `GROUP`; can be repeated")
-	f.flags.BoolVar(&f.provider.Everybody, "allow-everybody", false, "admit everybody who can sign in at the provider; --allow-group removes people more surely")
+	f.flags.BoolVar(&f.provider.Everybody, "allow-everybody", false,
+		"admit everybody who can sign in at the provider; --allow-group removes people more surely")
 	f.flags.StringVar(&f.options.GroupsClaim, "groups-claim", "groups", "the `CLAIM` that has the groups, such as roles or realm_access.roles")
 	f.flags.StringVar(&f.scopes, "scopes", "", "ask for this `LIST` (default: openid, email and profile; offline_access and groups if offered)")
 	cli.DurationFlag(f.flags, &f.refreshEvery, "refresh-every", time.Hour, "ask the provider this often whether each person may stay")

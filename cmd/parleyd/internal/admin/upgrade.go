@@ -18,40 +18,70 @@ const upgradeErases = "From level 7 on, servers erase texts that were replaced b
 // UpgradeCommand returns parleyd upgrade.
 func UpgradeCommand(io cli.Stdio) *cobra.Command {
 	var data string
+	var yes bool
 	cmd := &cobra.Command{
 		Use:   "upgrade --data DIR",
 		Short: "Put the newest features in force, once all servers run the new version",
 		Long: "upgrade puts the newest feature level in force that the server in DIR knows. All servers must have been\n" +
 			"started with a version that knows it. It can be run on any server that runs, and again at any time.\n\n" +
+			"A server that is down counts with the version that it ran last. upgrade warns of it, and at a terminal asks first.\n" +
+			"It exits with 1 if another server is older than the one in DIR. If that one is old itself, upgrade warns and exits\n" +
+			"with 0, so a script should check the level that it prints.\n\n" +
 			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.\n\n" + upgradeErases,
 		Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data, yes) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask if a server is down")
 	return cmd
 }
 
-func upgrade(ctx context.Context, io cli.Stdio, data string) error {
+func upgrade(ctx context.Context, io cli.Stdio, data string, yes bool) error {
 	if data == "" {
 		return cli.Usage("upgrade needs --data DIR")
 	}
-	if _, err := realnet.LoadHome(data); err != nil {
+	home, err := realnet.LoadHome(data)
+	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	before := status.AskOwn(ctx, data).GetLevel()
-	return cli.AskServer(ctx, data, func(ctx context.Context) error {
-		level, err := realnet.UpgradeCluster(ctx, data)
-		if err != nil {
+	before := status.AskCluster(ctx, data, home)
+	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && realnet.Runs(data) {
+		if err := confirmUpgradeWithout(ctx, io, missed, yes); err != nil {
 			return err
 		}
-		fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
-		if before < uint32(chat.Teams) {
-			fmt.Fprintln(io.Err, upgradeErases)
+	}
+	return cli.AskServer(ctx, data, func(ctx context.Context) error {
+		level, err := realnet.UpgradeCluster(ctx, data)
+		if err == nil {
+			reportUpgrade(io, before.Level, level)
 		}
-		if level < uint32(chat.NewestLevel) {
-			fmt.Fprintf(io.Err, "warning: level %d is not in force, because this server still runs an older version. "+
-				"Restart each server with this version, and give the command again\n", chat.NewestLevel)
-		}
-		return nil
+		return err
 	})
+}
+
+// confirmUpgradeWithout asks a person. A script is only warned, because releases have let it go on.
+func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, yes bool) error {
+	fmt.Fprintf(io.Err, "warning: no answer from %s. After the upgrade, a server that returns with an older version "+
+		"is locked out until it runs the new one\n", missed)
+	if _, typed := cli.TerminalOf(io); yes || !typed || !cli.OnScreen(io) {
+		return nil
+	}
+	return askForYes(ctx, io, "The upgrade cannot be undone.")
+}
+
+// reportUpgrade takes 0 for a level before that is not known.
+func reportUpgrade(io cli.Stdio, before, level uint32) {
+	fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
+	if before >= level {
+		fmt.Fprintln(io.Err, "nothing was changed: that level was in force already")
+	} else if before != 0 {
+		fmt.Fprintf(io.Err, "the level has risen from %d to %d: no server can go back to a version without it\n", before, level)
+	}
+	if before < uint32(chat.Teams) {
+		fmt.Fprintln(io.Err, upgradeErases)
+	}
+	if level < uint32(chat.NewestLevel) {
+		fmt.Fprintf(io.Err, "warning: level %d is not in force, because this server still runs an older version. "+
+			"Restart each server with this version, and give the command again\n", chat.NewestLevel)
+	}
 }

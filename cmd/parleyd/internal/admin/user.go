@@ -7,14 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"parley/cmd/internal/departure"
 	"parley/cmd/internal/invites"
@@ -132,7 +130,7 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "accounts": accounts})
 	}
-	onScreen := showsOnScreen(f.io)
+	onScreen := cli.OnScreen(f.io)
 	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
@@ -228,8 +226,7 @@ func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
 		return err
 	}
 	f.tellNamesake(meant.Name, meant.Recreated)
-	out, isFile := f.io.Out.(*os.File)
-	if _, typed := cli.TerminalOf(f.io); !typed || !isFile || !term.IsTerminal(int(out.Fd())) {
+	if _, typed := cli.TerminalOf(f.io); !typed || !cli.OnScreen(f.io) {
 		return nil
 	}
 	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
@@ -276,9 +273,4 @@ func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {
 		err = errors.New("that is not the name: nothing was changed")
 	}
 	return err
-}
-
-func showsOnScreen(io cli.Stdio) bool {
-	out, isFile := io.Out.(*os.File)
-	return isFile && term.IsTerminal(int(out.Fd()))
 }

@@ -3,9 +3,11 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -32,7 +34,9 @@ func OutliveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPI
 // OneFile wants one argument, a file.
 func OneFile(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
-		return Usage("%s takes one FILE, not %d arguments", cmd.CommandPath(), len(args))
+		example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")
+		return Fail(ExitUsage, fmt.Errorf("%s takes one FILE, not %d arguments", cmd.CommandPath(), len(args)),
+			Either(example == "", "", "for example: "+example))
 	}
 	return nil
 }

@@ -22,6 +22,12 @@ func TerminalOf(io Stdio) (fd int, ok bool) {
 	return int(f.Fd()), term.IsTerminal(int(f.Fd()))
 }
 
+// OnScreen reports whether standard output is a terminal.
+func OnScreen(io Stdio) bool {
+	out, isFile := io.Out.(*os.File)
+	return isFile && term.IsTerminal(int(out.Fd()))
+}
+
 // PromptLine reads a line of standard input. At a terminal it shows the prompt, and hides a secret.
 func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (string, error) {
 	in := textio.NewReader(io.In)

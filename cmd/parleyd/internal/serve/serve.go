@@ -82,14 +82,16 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	fl.StringVar(&f.listen, "listen", "", "`host:port` to listen on; the word default means the advertised address. Without this flag, as last time")
 	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
 	fl.StringVar(&f.peer, "peer", "", "`host:port` of another server; needed only if the addresses of all others have changed")
-	fl.StringVar(&f.clientSecret, "client-secret-file", "", "read the client secret of company sign-in from `FILE`, and not from the directory")
+	fl.StringVar(&f.clientSecret, "client-secret-file", "",
+		"read the client secret of company sign-in from `FILE`, and not from the directory")
 	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
 	fl.BoolVar(&f.noSearch, "no-search", false, "keep no search index, and refuse searches")
 	fl.StringVar(&f.log, "log", "text", "the `FORMAT` of the server's log messages: text or json")
 	fl.Var(&f.ballast, "ballast", "disk space that the server reserves, so that it can start and erase when the disk is full")
 	fl.Var(&f.fileCache, "file-cache", "disk space for copies of files that are in the bucket")
 	cli.DurationFlag(fl, &f.fileGrace, "file-grace", 5*time.Minute, "how long the bytes of a file stay on disk after its message is erased")
-	cli.DurationFlag(fl, &f.purgeAfter, "purge-after", 2*time.Minute, "how long an erased text stays in the log, so that servers that are briefly away can catch up")
+	cli.DurationFlag(fl, &f.purgeAfter, "purge-after", 2*time.Minute,
+		"how long an erased text stays in the log, so that servers that are briefly away can catch up")
 	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")
 	fl.IntVar(&f.requests, "requests", 1024, "requests that one account may have open; all together 16 times as many")
 	fl.Var(&f.buffers, "buffers", "memory for requests and answers that are on their way, of all clients")
@@ -105,8 +107,10 @@ func serveCommand(io cli.Stdio) (*cobra.Command, *serveFlags) {
 	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
 	cli.DurationFlag(fl, &f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
 	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "calls per second on a connection without a login, after the first 4096 calls")
-	cli.DurationFlag(fl, &f.staleFor, "stale-for", 0, "how long the server answers stale reads after its last contact with a majority (default 240h)")
-	cli.DurationFlag(fl, &f.warnAfter, "warn-after", 10*time.Minute, "how long a problem must last before administrators are told; 0 means never")
+	cli.DurationFlag(fl, &f.staleFor, "stale-for", 0,
+		"how long the server answers stale reads after its last contact with a majority (default 240h)")
+	cli.DurationFlag(fl, &f.warnAfter, "warn-after", 10*time.Minute,
+		"how long a problem must last before administrators are told; 0 means never")
 	f.web.add(fl)
 	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it

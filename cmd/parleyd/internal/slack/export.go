@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"parley/cmd/internal/shell"
 	"parley/cmd/internal/slackexport"
@@ -104,7 +103,7 @@ func (e *export) checkTarget(io cli.Stdio) (string, error) {
 	if e.asJSON {
 		return "", cli.Usage("FILE - and --json both need standard output: give one")
 	}
-	if out, is := io.Out.(*os.File); is && term.IsTerminal(int(out.Fd())) {
+	if cli.OnScreen(io) {
 		return "", cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the export"), "name a file, or use a pipe. With ssh, leave out -t")
 	}
 	return storage.TempDir(e.scratch), nil
@@ -168,7 +167,8 @@ func (e *export) explain(err error, beside string) error {
 	}
 	if realnet.DiskFull(err) {
 		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the export in %s: %w", cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
-			"it needs room for the files, and for temporary data of about "+cli.Size(storage.RoomForCopies(e.data, 2)).Rounded()+"; "+storage.ScratchRemedy)
+			"it needs room for the files, and for temporary data of about "+
+				cli.Size(storage.RoomForCopies(e.data, 2)).Rounded()+"; "+storage.ScratchRemedy)
 	}
 	return fmt.Errorf("no export was written: %w", err)
 }

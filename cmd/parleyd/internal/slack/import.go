@@ -158,7 +158,8 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		err = result.print(f.io.Out, site.OpenAuth)
 	}
 	if err == nil && f.verify && len(result.Lost) > 0 {
-		return cli.Fail(cli.ExitNo, errors.New("the cluster does not have all of the export"), "the report names what is missing. "+result.Advice())
+		return cli.Fail(cli.ExitNo, errors.New("the cluster does not have all of the export"),
+			"the report names what is missing. "+result.Advice())
 	}
 	return err
 }

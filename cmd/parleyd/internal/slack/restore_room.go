@@ -180,7 +180,8 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 		whoReads = r.readers.describe(&r.room)
 		forWhom = strings.Join(append([]string{"its members, as a " + r.readers.kind() + " room"}, r.owners...), ", and ")
 	}
-	warning := fmt.Sprintf("%s returns as it was on %s. Texts and files that were taken back, removed or edited since then may return.\n%s.\n%s%s",
+	warning := fmt.Sprintf("%s returns as it was on %s. "+
+		"Texts and files that were taken back, removed or edited since then may return.\n%s.\n%s%s",
 		r.room.Name, taken, r.describeRetention(begin.Name), c.planContinuation(&site), whoReads)
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
@@ -209,7 +210,8 @@ func (c *roomCopy) refuse(site *chat.ImportSite, begin chat.BeginImport) error {
 	case !chat.ValidRoomName(begin.Name), slices.ContainsFunc(append(site.RoomNames, chat.General), isWanted):
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken, or not allowed", begin.Name), "choose another with --as NAME")
 	case c.to.ID != 0 && c.to.Public == begin.Private:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("an interrupted run has begun the room %s --with-members", cli.Either(c.to.Public, "with", "without")),
+		return cli.Fail(cli.ExitNo,
+			fmt.Errorf("an interrupted run has begun the room %s --with-members", cli.Either(c.to.Public, "with", "without")),
 			fmt.Sprintf("give the same flags again, or first give that run up: parleyd room delete %s:%d", c.to.Name[1:], c.to.ID))
 	case site.MaxMembers > 0 && members > site.MaxMembers:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the room would have %d members, and max-members is %d", members, site.MaxMembers),

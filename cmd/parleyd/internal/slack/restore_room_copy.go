@@ -25,9 +25,9 @@ type roomCopy struct {
 	replies map[uint64]uint64         // that are still to come, by root
 	missing []string                  // names of files
 
-	backup    uint64            // its position
+	backup    uint64            // the backup's index in the log
 	continues bool              // later exports are to continue the copy
-	notes     map[uint64]string // for them: those of the present page, by number
+	notes     map[uint64]string // if it continues: the import's notes for the present page, by message number
 
 	batch []chat.ImportMessage
 	bytes int

@@ -19,10 +19,11 @@ type readers struct {
 	leftOut   []string // with the reasons
 }
 
+// returning is a member of the restored room.
 type returning struct {
 	chat.Account
 	owner, isNew bool
-	first        uint64 // in the backup's numbers; it counts only with fromJoins
+	first        uint64 // with fromJoins: the first message that it may read, by the backup's numbers
 }
 
 // chooseReaders returns the named owners, and with --with-members all who may return.

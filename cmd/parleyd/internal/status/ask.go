@@ -116,6 +116,14 @@ func FirstAnswer(ctx context.Context, keys realnet.ClusterKeys, servers []string
 	return ""
 }
 
+// AskCluster is AskOwn for all servers of the cluster. The view is empty if none answers soon.
+func AskCluster(ctx context.Context, data string, home *realnet.Home) *View {
+	keys, _ := realnet.ReadKeys(data) // without them the details are missing
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return AskWithKeys(ctx, AddressesOf(home), keys)
+}
+
 // AskOwn returns the status of the server in data, or nil if none comes soon. It is for advice that a command can do without.
 func AskOwn(ctx context.Context, data string) *wire.StatusReply {
 	home, err := realnet.LoadHome(data)

@@ -124,6 +124,9 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 	if m.State == "down" && heard > 0 && (m.HeardMs == 0 || heard < m.HeardMs) {
 		m.HeardMs = heard
 	}
+	if !m.isDown() && m.newestLevel < v.Level && namesAsTooOld(said.GetLinkError(), m.ID) {
+		m.lockedOut = true
+	}
 	switch why := said.GetLinkError(); {
 	case why == "" || said.GetTlsError() != "":
 	case m.State == "down" && said.GetLinked():

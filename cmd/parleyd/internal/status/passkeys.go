@@ -11,7 +11,7 @@ func (v *View) printPasskeys(w io.Writer) {
 	if v.StrandedPasskeys == "" {
 		return
 	}
-	fmt.Fprintf(w, "parleyd: warning: %s. The earlier name brings them back. Otherwise these people sign in with their "+
+	fmt.Fprintf(w, "warning: %s. The earlier name brings them back. Otherwise these people sign in with their "+
 		"password and a code, and add a new passkey. For somebody without codes: parleyd user reset-factors NAME\n",
 		cli.OneLine(v.StrandedPasskeys))
 }

@@ -3,6 +3,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type statusFlags struct {
 	data, servers     string
 	json, watch, only bool
 	serversGiven      bool
+	onScreen          bool
 }
 
 // Command returns parleyd status.
@@ -34,12 +36,15 @@ func Command(io cli.Stdio) *cobra.Command {
 		Short: "Show the state of the cluster",
 		Long: "status asks all members, seen from here. It exits with 0 if all is well, 1 if the cluster works\n" +
 			"but something is wrong, 2 if there is no majority.\n\n" +
+			"DIGEST compares the data of servers that have stored the same entry, and only DIFFERS is a mismatch. While people\n" +
+			"write, there is often no such pair. It then says \"not compared\", or in a pipe a checksum such as \"af92 at 48\".\n\n" +
 			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.\n\n" +
 			"Versions, free disk, numbers of accounts, the state of erasure and the texts of warnings need a server's directory.\n" +
 			"Without --data it is looked for in $PARLEYD_DATA, ./parley-data and " + cli.ServiceData + ".",
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.serversGiven = cmd.Flags().Changed("server")
+			f.onScreen = cli.OnScreen(io)
 			return f.run(cmd.Context(), io)
 		},
 	}
@@ -128,6 +133,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 		if cluster, is := view.(*View); is && !f.json {
 			cluster.printCopies(io.Err)
 			cluster.printPasskeys(io.Err)
+			cluster.printUpgradeNotes(io.Err)
 		}
 		if !f.watch {
 			return view.verdict()
@@ -153,7 +159,7 @@ func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet
 		return v
 	}
 	v := AskWithKeys(ctx, addresses, keys)
-	v.ifNobody = hint
+	v.ifNobody, v.onScreen, v.dir = hint, f.onScreen, cli.DirOf(cmp.Or(f.data, "DIR"))
 	return v
 }
 

@@ -61,6 +61,9 @@ type View struct {
 	topics    map[string]string // of the members' problems, by text
 	leading   time.Duration
 	ifNobody  string // what to do if no server answers; empty: nothing is known
+
+	dir      cli.ServerDir // for the commands that it names
+	onScreen bool          // it is printed to a terminal, where words may differ from those that scripts know
 }
 
 // MemberView is one server in a View.
@@ -107,6 +110,11 @@ type MemberView struct {
 
 	ClockAheadMs  int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
 	DetailsHidden bool  `json:"details_hidden,omitempty"` // version, feeds, accounts, sessions and free_bytes are not told
+
+	PaceLargeRooms bool `json:"pace_large_rooms,omitempty"`
+
+	newestLevel uint32 // that it knows; 0: one below chat.Continuity, or not told
+	lockedOut   bool   // it runs, and the others refuse it because it does not know the level in force
 
 	warningTopics, toldWarnings []string
 
@@ -194,6 +202,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
 	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()
 	d.separateCopies()
+	d.newestLevel, d.PaceLargeRooms = r.GetNewestLevel(), r.GetPaceLargeRooms()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
 	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
 	d.Feeds, d.Accounts, d.Sessions, d.leader = r.GetFeeds(), r.GetAccounts(), r.GetSessions(), r.GetLeader()
@@ -323,7 +332,7 @@ func (v *View) margin() string {
 			continue
 		}
 		voters++
-		if m.State != "down" && m.State != "mending" && !m.unlinked && m.Space != "full" {
+		if m.State != "down" && m.State != "mending" && !m.unlinked && !m.lockedOut && m.Space != "full" {
 			able++
 			roomy = roomy || m.Space == "ok"
 		}
@@ -359,10 +368,10 @@ func (v *View) verdict() error {
 		return cli.Fail(cli.ExitNoQuorum, errors.New("no server answers"),
 			cmp.Or(v.ifNobody, "parleyd dev starts three on this machine; --server names others"))
 	case v.Health == "no majority":
-		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"}, v.Wrong...)
+		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"}, v.shortProblems()...)
 		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(problems, "; ")), v.leaderRemedy())
 	case v.Health == "degraded":
-		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.Wrong, "; ")), v.diskRemedy())
+		return cli.Fail(cli.ExitNo, errors.New(strings.Join(v.shortProblems(), "; ")), v.diskRemedy())
 	}
 	return nil
 }
@@ -408,8 +417,12 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	if v.Leader != "" {
 		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leading.Round(time.Second))
 	}
-	fmt.Fprintf(w, "cluster %s %.4s   %d of %d up   %s   index %d   auth %s   login %s\n",
-		v.Cluster, v.ID, v.Up, v.Size, leader, v.Index, v.Auth, v.Login)
+	up := fmt.Sprintf("%d of %d up", v.Up, v.Size)
+	if names := v.names((*MemberView).isLockedOut); names != "" && v.onScreen {
+		up += ", but " + names + " locked out"
+	}
+	fmt.Fprintf(w, "cluster %s %.4s   %s   %s   index %d   auth %s   login %s\n",
+		v.Cluster, v.ID, up, leader, v.Index, v.Auth, v.Login)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE\tAPPLIED\tBEHIND\tFSYNC p99\tFREE\tDIGEST\tVERSION")
 	for _, m := range v.Members {
@@ -418,7 +431,7 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 			continue
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%.1f ms\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State,
-			m.Applied, m.Behind, float64(m.FsyncUs)/1000, freeText(m), digestText(m), m.Build)
+			m.Applied, m.Behind, float64(m.FsyncUs)/1000, freeText(m), digestText(m, v.onScreen), m.Build)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -448,17 +461,6 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 
 const detailsHint = "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR on a server shows them"
 
-// printLevel says what new features wait for.
-func (v *View) printLevel(w io.Writer) (err error) {
-	switch {
-	case len(v.Older) > 0:
-		_, err = fmt.Fprintf(w, "older version, or not heard yet: %s. New features wait until all run the new one\n", strings.Join(v.Older, ", "))
-	case v.Leader != "" && v.Level < uint32(chat.NewestLevel):
-		_, err = fmt.Fprintf(w, "feature level %d is in force. Level %d waits for parleyd upgrade, once all servers run a version that knows it\n", v.Level, chat.NewestLevel)
-	}
-	return err
-}
-
 func freeText(m MemberView) string {
 	switch {
 	case m.Space != "ok":
@@ -471,12 +473,15 @@ func freeText(m MemberView) string {
 	return cli.Size(m.Free).Rounded()
 }
 
-func digestText(m MemberView) string {
+func digestText(m MemberView, onScreen bool) string {
 	switch m.Agrees {
 	case "ok":
 		return fmt.Sprintf("ok at %d", m.Durable)
 	case "differs":
 		return fmt.Sprintf("DIFFERS at %d", m.Durable)
+	}
+	if onScreen { // checksums of different entries would look like a mismatch
+		return "not compared"
 	}
 	return fmt.Sprintf("%.4s at %d", m.Digest, m.Durable)
 }

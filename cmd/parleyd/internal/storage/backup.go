@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/internal/backupfiles"
@@ -72,7 +71,8 @@ func newBackupCreate(io cli.Stdio) *cobra.Command {
 			"The files that people have sent are in it too. Those that this server lacks come from the others, or from the bucket.\n" +
 			"If one cannot be fetched and is not known to be lost, create writes the backup without it, lists it, and exits with 1.\n\n" +
 			"With --recipient it verifies the backup, and then encrypts it with age. If you lose the secret key, you lose the backup.",
-		Args: cli.OneFile,
+		Example: "  parleyd backup create chat.backup --data DIR",
+		Args:    cli.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c.file, c.err = args[0], io.Err
 			if cmd.Flags().Changed("recipient") {
@@ -106,7 +106,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 		return c.toBucket(ctx, io, home)
 	}
 	if c.file == "-" {
-		if out, is := io.Out.(*os.File); is && term.IsTerminal(int(out.Fd())) {
+		if cli.OnScreen(io) {
 			return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "name a file, or use a pipe. With ssh, leave out -t")
 		}
 		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error {
@@ -213,6 +213,9 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 	}
 	if err := deliver(draft, b); err != nil {
 		return err
+	}
+	if cli.OnScreen(io) { // cron would mail the line each night
+		reportLevel(io.Err, b)
 	}
 	fmt.Fprint(io.Err, end)
 	c.reportEncryption(io.Err, b)
@@ -377,6 +380,11 @@ func describeBackup(w io.Writer, file string, b *backup.Backup) {
 	fmt.Fprintln(w, "verified: restored into a scratch directory, with the same digest")
 }
 
+// reportLevel tells whether a backup serves for going back to an older version.
+func reportLevel(w io.Writer, b *backup.Backup) {
+	fmt.Fprintf(w, "the backup has feature level %d: to restore it, a version must know that level\n", b.Level)
+}
+
 func newBackupVerify(io cli.Stdio) *cobra.Command {
 	var scratch string
 	var sources []string
@@ -408,6 +416,7 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 				return scratchError(err, own, roomToRestore(int64(b.Head.Size)))
 			}
 			describeBackup(io.Out, file, b)
+			reportLevel(io.Err, b)
 			return verifyFiles(ctx, io, file, b, sources)
 		})
 	})

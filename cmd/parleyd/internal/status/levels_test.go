@@ -1,0 +1,88 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// mixedReplies has a letter for each server: old, new, new and pacing, hidden, or down. The first one leads.
+func mixedReplies(level uint8, servers string) map[uint64]*wire.StatusReply {
+	replies := map[uint64]*wire.StatusReply{}
+	for i, kind := range servers {
+		r := &wire.StatusReply{
+			Id: uint64(i + 1), Leader: 1, Level: uint32(level), UptimeMs: 2 * linkWithinMs, Durable: uint64(i),
+			Members: []*wire.MemberStatus{{Id: 1}, {Id: 2}, {Id: 3}}, PaceLargeRooms: kind == 'p', DetailsHidden: kind == 'h',
+		}
+		if kind == 'n' || kind == 'p' {
+			r.NewestLevel = uint32(chat.NewestLevel)
+		}
+		if kind != 'd' {
+			replies[r.Id] = r
+		}
+	}
+	replies[1].Role = wire.Role_ROLE_LEADER
+	return replies
+}
+
+func printed(v *View, onScreen bool) (stdout, stderr string) {
+	var out, notes strings.Builder
+	v.onScreen, v.dir = onScreen, cli.DirOf("here")
+	_ = v.print(&out, false)
+	v.printUpgradeNotes(&notes)
+	return out.String(), notes.String()
+}
+
+// Status names the next step of an upgrade, and keeps the line that a pipe has always got.
+func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
+	for servers, want := range map[string]string{
+		"ooo": ": n1, n2, n3\n",
+		"ono": ": n1, n3\n",
+		"nnd": "first start the new version on n3\n",
+		"hhh": "needs the new version on all servers",
+		"nnn": "cannot be undone: parleyd upgrade --data here\n",
+	} {
+		v := judge(mixedReplies(chat.Upkeep, servers))
+		if out, notes := printed(v, true); !strings.Contains(out, want) || !strings.Contains(out, "not compared") || notes != "" {
+			t.Errorf("%s at a terminal:\n%s%s", servers, out, notes)
+		}
+		out, notes := printed(v, false)
+		if !strings.HasSuffix(out, "a version that knows it\n") || !strings.Contains(out, "0000 at 1") || !strings.Contains(notes, want) {
+			t.Errorf("%s in a pipe:\n%s%s", servers, out, notes)
+		}
+	}
+}
+
+// After the upgrade a terminal still shows the level. Standard error only warns of servers that pace differently.
+func TestStatusAfterUpgrade(t *testing.T) {
+	for servers, warns := range map[string]bool{"nnn": false, "ppp": false, "ppd": false, "ppo": false, "pnp": true} {
+		out, notes := printed(judge(mixedReplies(chat.NewestLevel, servers)), true)
+		if !strings.HasSuffix(out, fmt.Sprintf("level %d is in force\n", chat.NewestLevel)) || (notes != "") != warns {
+			t.Errorf("%s:\n%s%s", servers, out, notes)
+		}
+	}
+}
+
+// A server that went back too late is named once, and nothing is said to wait for it. JSON keeps each link.
+func TestStatusOfLockedOutServer(t *testing.T) {
+	replies := mixedReplies(chat.NewestLevel, "nno")
+	why := (&replica.OlderProgram{Level: chat.NewestLevel, Knows: chat.Upkeep, Where: "n3"}).Error()
+	for id := uint64(1); id <= 2; id++ {
+		replies[id].Behind = []uint64{3}
+		replies[id].Members[2].LinkError, replies[3].Members[id-1].LinkError = why, why
+	}
+	v := judge(replies)
+	if got := v.verdict().Error(); strings.Count(got, "n3") != 1 || len(v.Wrong) != 4 {
+		t.Errorf("it ends with %q, and JSON has %q", got, v.Wrong)
+	}
+	for _, onScreen := range []bool{true, false} {
+		if out, _ := printed(v, onScreen); strings.Contains(out, "wait") || strings.Contains(out, "n3 locked out") != onScreen {
+			t.Errorf("on screen %t:\n%s", onScreen, out)
+		}
+	}
+}
