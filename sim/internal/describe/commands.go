@@ -368,7 +368,7 @@ func Query(q replica.Query) string {
 	case replica.Change:
 		return "an operator: " + Change(&q)
 	case replica.Require:
-		return fmt.Sprintf("ask for feature level %d", q.Level)
+		return fmt.Sprintf("have feature level %d in force", q.Level)
 	}
 	return Typed(q)
 }

@@ -92,7 +92,7 @@ func Save(s *replica.Save) string {
 	var parts []string
 	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
 	if h := s.Hard; h != nil {
-		say("term %d, %s, commit %d", h.Term, either(h.Vote == 0, "no vote", "vote "+h.Vote.String()), h.Commit)
+		say("term %d, vote %v, commit %d", h.Term, h.Vote, h.Commit)
 	}
 	if s.Install != nil {
 		say("installs a snapshot at %d", s.Install.Mark.Index)
