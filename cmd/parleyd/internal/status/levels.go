@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 )
 
@@ -88,9 +87,8 @@ func (v *View) printLevel(w io.Writer) (err error) {
 		text := fmt.Sprintf("feature level %d is in force. %s", v.Level, v.upgradeAdvice())
 		_, err = fmt.Fprintln(w, strings.TrimSuffix(text, ". "))
 	case len(v.Older) > 0:
-		_, err = fmt.Fprintf(w, "older version, or not heard yet: %s. %s\n", strings.Join(v.Older, ", "),
-			cli.Either(v.Level < v.newestLevel(),
-				"New features wait until all run the new one", "Only the new one can take part"))
+		_, err = fmt.Fprintf(w, "older version, or not heard yet: %s. New features wait until all run the new one\n",
+			strings.Join(v.Older, ", "))
 	case v.Leader != "" && v.Level < uint32(chat.NewestLevel):
 		_, err = fmt.Fprintf(w, "feature level %d is in force. Level %d waits for parleyd upgrade, "+
 			"once all servers run a version that knows it\n", v.Level, chat.NewestLevel)

@@ -68,7 +68,7 @@ func TestStatusAfterUpgrade(t *testing.T) {
 	}
 }
 
-// A server that went back too late is named once, and nothing is said to wait for it. JSON keeps each link.
+// A server that went back too late is named once. JSON keeps each link, and a pipe its released line.
 func TestStatusOfLockedOutServer(t *testing.T) {
 	replies := mixedReplies(chat.NewestLevel, "nno")
 	why := (&replica.OlderProgram{Level: chat.NewestLevel, Knows: chat.Upkeep, Where: "n3"}).Error()
@@ -80,9 +80,12 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 	if got := v.verdict().Error(); strings.Count(got, "n3") != 1 || len(v.Wrong) != 4 {
 		t.Errorf("it ends with %q, and JSON has %q", got, v.Wrong)
 	}
-	for _, onScreen := range []bool{true, false} {
-		if out, _ := printed(v, onScreen); strings.Contains(out, "wait") || strings.Contains(out, "n3 locked out") != onScreen {
-			t.Errorf("on screen %t:\n%s", onScreen, out)
-		}
+	if out, _ := printed(v, true); strings.Contains(out, "wait") || !strings.Contains(out, "n3 locked out") {
+		t.Errorf("at a terminal:\n%s", out)
+	}
+	const released = "older version, or not heard yet: n3. New features wait until all run the new one\n"
+	out, notes := printed(v, false)
+	if !strings.HasSuffix(out, released) || strings.Contains(out, "locked") || !strings.Contains(notes, "new version on n3") {
+		t.Errorf("in a pipe:\n%s%s", out, notes)
 	}
 }
